@@ -14,15 +14,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Attachments lists the files of a version, or those that an item's job gets.
+// Attachments lists the files that are attached to a version of a key, or the files that an item's job gets.
 func (b *Board) Attachments(ctx context.Context, q *wirepb.AttachmentsQuery, opts ReadOptions) (*wirepb.AttachmentsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Attachments{Attachments: q}})
 	return resp.GetAttachments(), at, err
 }
 
-// Download writes a file of a version to w. The ref is key@version, or a key for its newest version. It checks the SHA-256
-// before it writes the last bytes, and a missing or damaged file is ErrAttachmentLost. After any error, discard what w has got.
-// It outlasts failures as [Board.Upload] does.
+// Download writes one attached file to w. The ref is key@version, or a key for its newest version. Download checks the SHA-256
+// before it writes the last bytes, and returns ErrAttachmentLost for a missing or damaged file. After any error, discard what was
+// written to w. Download survives the failure of a node, as [Board.Upload] does.
 func (b *Board) Download(ctx context.Context, ref, name string, w io.Writer, opts TransferOptions) (*boardpb.Attachment, error) {
 	return (&download{b: b, ref: ref, name: name, w: w, opts: opts}).run(ctx)
 }
@@ -58,6 +58,8 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A client that runs inside a node calls that node directly. Any other client downloads over gRPC. In the direct call, an error
+	// of take has priority over the node's refusal.
 	if node, inside := d.b.c.node.(inprocess.Transfers); !inside {
 		err = d.b.runTransfer(ctx, d.b.c.downloads, d.try)
 	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
@@ -82,10 +84,12 @@ type downloadStream struct {
 
 func (s *downloadStream) Recv() (*wirepb.DownloadResponse, error) {
 	m := &wirepb.DownloadResponse{}
+	// Field 4 of the message is Data. Its bytes are read into the reused buffer.
 	err := s.RecvMsg(transfer.Piece{Message: m, Field: 4, Data: &m.Data, Buffer: &s.buffer})
 	return m, err
 }
 
+// try downloads the rest of the file from one node. The leg g holds the connection and the state of this try.
 func (d *download) try(ctx context.Context, g *leg) error {
 	stream, err := g.node.Download(ctx, d.request(), grpc.ForceCodecV2(transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}))
 	if err != nil {
@@ -104,14 +108,17 @@ func (d *download) try(ctx context.Context, g *leg) error {
 // take checks one message of a node, and writes its data. A node's first message describes the file.
 func (d *download) take(m *wirepb.DownloadResponse) error {
 	switch {
+	// The download is complete already, or the message only shows that the node is alive.
 	case d.whole, m.Attachment == nil && len(m.Data) == 0:
 		return nil
+	// This is the first description of the file. If all of the file is wanted, its hash can be checked.
 	case m.Attachment != nil && d.file == nil:
 		d.file, d.ref = m.Attachment, m.Ref
 		rest := d.file.Size - min(d.offset, d.file.Size)
 		if d.left = min(cmp.Or(d.left, rest), rest); d.left == d.file.Size {
 			d.sum = transfer.NewHasher()
 		}
+	// A later try describes other content than the first try did.
 	case m.Attachment != nil && m.Attachment.Sha256 != d.file.Sha256:
 		return replacedFile(d.ref, d.name)
 	}

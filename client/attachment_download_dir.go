@@ -21,13 +21,15 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".
+// DownloadAll writes the given files of the version ref to dir/below/NAME, several at once. The parameter below is a path with
+// slashes, such as a key, or "".
 // It makes the directories, follows no link below dir, and gives a file its name only when it is whole.
 //
-// It skips a file that is there with the right hash, so a second call fetches the rest. It overwrites nothing: anything else
-// in a file's place is ErrExists. That includes the file of another key, and a file or folder whose name the disk takes
-// for the same, as a Mac does with Makefile and makefile. A name that Windows forbids is ErrBadPath there.
+// It skips a file that is there with the right hash, so a second call fetches the rest. It overwrites nothing: anything else in a
+// file's place is ErrExists. That includes the file of another key, and a file or folder whose name differs but is the same to the
+// disk, as Makefile and makefile are on a Mac. On Windows, a name that Windows forbids is ErrBadPath.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
+	// A caller can choose a file's path through ctx (diskname.WithPlace). The file's own name then need not suit the disk.
 	if diskname.Place(ctx) == "" {
 		if err := checkNames(diskname.In(dir), below, files); err != nil {
 			return err
@@ -109,6 +111,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	defer func() { _ = parent.Remove(partial) }()
 	cached := true
 	err = cache.Fill(ctx, out, file.Sha256, file.Size, func() error {
+		// Fill calls this function only if the cache lacks the content.
 		got, err := b.Download(ctx, ref, file.Name, &platform.SteadyWriter{File: out}, opts)
 		if cached = false; err == nil && got.Sha256 != file.Sha256 {
 			return replacedFile(ref, file.Name)
@@ -124,6 +127,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	if cached {
 		opts.progress(file.Name, int64(file.Size), int64(file.Size))
 	}
+	// Another download may have taken the name meanwhile. The lock makes the check and the rename one action.
 	b.c.naming.Lock()
 	defer b.c.naming.Unlock()
 	if there, err := hasFile(parent, path.Base(name), file); there || err != nil {
@@ -132,7 +136,8 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	return platform.WhenNotInUse(func() error { return parent.Rename(partial, path.Base(name)) })
 }
 
-// openBelow makes and opens dir/below. An os.Root alone would follow the links that stay inside it.
+// openBelow makes and opens dir/below. It opens one segment at a time and refuses links, because an os.Root alone would follow the
+// links that stay inside it.
 func openBelow(dir, below string) (*os.Root, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, err
@@ -170,7 +175,8 @@ func hasFile(parent *os.Root, name string, file *boardpb.Attachment) (bool, erro
 	case !info.Mode().IsRegular():
 		return false, inTheWay(parent, name, "a directory, a link or a special file")
 	case uint64(info.Size()) == file.Size:
-		in, err := parent.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe may have taken its place
+		// O_NONBLOCK keeps the call from hanging if a named pipe has replaced the file since Lstat.
+		in, err := parent.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if err != nil {
 			return false, err
 		}

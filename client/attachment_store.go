@@ -8,10 +8,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// CheckAttachments looks in the store for every file that a board refers to. If a restored board's file exists only under
-// another cluster's prefix, it copies that file. It calls each, which may be nil, with the counts so far and the new problems.
-// The answer has the last counts and all problems. If the node fails, another begins again, and no problem is reported twice.
-// The caller must be an operator without a scope.
+// CheckAttachments looks in the store for every file that a board refers to. If a restored board's file exists only under another
+// cluster's prefix, it copies that file. The callback each, which may be nil, gets the counts so far and the new problems. The
+// answer has the last counts and all problems. If the node fails, another node begins again, and no problem is reported twice. The
+// caller must be an operator without a scope.
 func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttachmentsRequest, each func(*wirepb.CheckAttachmentsResponse)) (*wirepb.CheckAttachmentsResponse, error) {
 	if err := cl.c.checkEncoding(req); err != nil {
 		return nil, err
@@ -37,7 +37,8 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 				each(&wirepb.CheckAttachmentsResponse{Files: total.Files, Checked: total.Checked, Copied: total.Copied,
 					Problems: total.Problems[known:], Finished: m.Finished})
 			}
-			return true, nil // a single file can take any time
+			// Every message counts as progress, because the check of a single file can take any time.
+			return true, nil
 		})
 		if total.Finished {
 			return nil
@@ -50,8 +51,8 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 	return total, nil
 }
 
-// SetAttachmentGrace sets how long a file outlives its last reference, which is at least a second.
-// It takes the role operator and feature level 4.
+// SetAttachmentGrace sets how long the store keeps a file after the last reference to it has gone. The time must be at least a
+// second. The call needs the role operator and feature level 4.
 func (cl *Cluster) SetAttachmentGrace(ctx context.Context, grace time.Duration) (*wirepb.SettingsResponse, error) {
 	set := &boardpb.ClusterSet{AttachmentGraceMs: new(wholeMillis(grace))}
 	if _, err := cl.c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_ClusterSet{ClusterSet: set}}); err != nil {

@@ -34,10 +34,13 @@ func (o TransferOptions) progress(name string, done, total int64) {
 }
 
 const (
-	transfersAtOnce = 8 // of a client, in each direction
-	largeAtOnce     = 2 // of one call: more would only take memory
-	largeFile       = 8 << 20
-	leastTries      = 3 // without progress, however long each of them takes
+	// transfersAtOnce limits a client's parallel transfers in each direction.
+	transfersAtOnce = 8
+	// largeAtOnce limits how many files above the size largeFile one call moves in parallel. More would only take memory.
+	largeAtOnce = 2
+	largeFile   = 8 << 20
+	// leastTries is how many tries without progress a transfer gets, however long each of them takes.
+	leastTries = 3
 )
 
 // eachFile moves several files at once, and stops at the first failure.
@@ -50,6 +53,7 @@ func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOpt
 		defer telling.Unlock()
 		opts.progress(name, done, total)
 	}}
+	// The type turn is a semaphore.
 	small, large := make(turn, transfersAtOnce), make(turn, largeAtOnce)
 	var running sync.WaitGroup
 	var moved atomic.Int64
@@ -94,10 +98,14 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 	if c.node != nil {
 		return errors.New("this transfer needs a gRPC connection")
 	}
-	var unable error             // why the nodes in asked cannot do it, although they are well
-	asked := map[*endpoint]int{} // how often each node has said that it cannot use the store
+	// asked counts how often each node has answered that it cannot use the store of attachments. unable is the most telling of these
+	// refusals. Once it is set, only the remaining nodes are tried.
+	var unable error
+	asked := map[*endpoint]int{}
 	var failingSince time.Time
 	limits := c.withCallLimits
+	// Three counters: failures is for tries in which a node failed, waits for tries that met a limit on requests,
+	// and repeats for tries that the store broke off.
 	for failures, waits, repeats := 0, 0, 0; ; {
 		var ep *endpoint
 		if unable == nil {
@@ -110,7 +118,8 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		} else if ep = c.notYetAsked(ctx, asked); ep == nil {
 			return unable
 		}
-		token, _ := c.tokens().current() // the stream meets the same failure
+		// The error can be ignored, because the stream asks for the token too and reports the same failure.
+		token, _ := c.tokens().current()
 		g := &leg{ep: ep}
 		err := g.run(ctx, try)
 		if ep.exit(); err == nil {
@@ -119,6 +128,7 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		if over := c.mayTry(ctx); over != nil {
 			return unanswered(boardpb.Proposed_PROPOSED_NO, over, "the transfer was stopped: %v", over)
 		}
+		// The try got further than any before it, so the earlier failures no longer count.
 		if g.advanced {
 			failures, repeats, unable, limits = 0, 0, nil, c.withCallTimeout
 			clear(asked)
@@ -127,8 +137,10 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
 			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
 			failures, waits = 0, waits+1
+		// The store failed in the middle of an upload. The node keeps no copy of the part that it was storing, so the client has to
+		// send that part again.
 		case g.flowing && repeats < leastTries && isStoreDown(err):
-			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second)) // the node keeps no copy of a part, so it cannot repeat one
+			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second))
 			repeats++
 		case errors.Is(err, ErrStoreUnavailable), featureAttachments.missingIn(err):
 			if len(asked) == 0 {
@@ -138,6 +150,7 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 				unable = err
 			}
 			asked[ep]++
+		// The node or the connection failed, or the client has a newer token than the one that was refused.
 		case errors.Is(err, ErrUnavailable), errors.Is(err, ErrReadTimeout), errors.Is(err, ErrSlowReader), c.tokens().replaced(token, err):
 			kind := failedSoon
 			if errors.Is(err, errTransferSilent) || errors.Is(err, errTransferStalled) {
@@ -161,8 +174,9 @@ func isStoreDown(err error) bool {
 	return errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down"
 }
 
-// explainsBetter tells whether the caller should get a later node's refusal instead of an earlier one. Setup is needed only
-// if all nodes say so. A node that has lost its mount explains why the others find the store not shared.
+// explainsBetter tells whether the caller should get a later node's refusal instead of an earlier one. The refusal that the store
+// must be set up gives way to any other, because it is true only if all nodes say so. The refusal "not_shared" gives way too,
+// because a node that has lost its mount explains why the others find the store not shared.
 func explainsBetter(later, earlier *boardpb.Result) bool {
 	return errcode.NeedsSetup(earlier) || earlier.Field == "not_shared" && !errcode.NeedsSetup(later)
 }
@@ -187,7 +201,7 @@ func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endp
 	return nil
 }
 
-// run calls try on the node's connection for files, and ends it if the node hangs.
+// run calls try with the connection that carries the node's files. It cancels the try if the node hangs.
 func (g *leg) run(ctx context.Context, try func(context.Context, *leg) error) (err error) {
 	e := g.ep
 	if g.bulkLink, err = e.bulk(); err != nil {
@@ -204,13 +218,15 @@ func (g *leg) run(ctx context.Context, try func(context.Context, *leg) error) (e
 	return err
 }
 
-// receiveAll gives each message of a stream to take, which says whether it was more than a sign of life.
-// It always returns an error, so the caller must know by itself whether it has all that it needs.
+// receiveAll gives each message of a stream to take, which reports whether the message was progress and not only a sign of life.
+// receiveAll always returns an error, even at the stream's regular end, so the caller must know by itself whether it has all that it
+// needs.
 func receiveAll[M interface{ GetFailure() *boardpb.Result }](g *leg, stream interface {
 	grpc.ClientStream
 	Recv() (M, error)
 }, take func(M) (moved bool, err error)) error {
-	header, _ := stream.Header() // Recv has the failure
+	// If Header fails, Recv reports the same failure.
+	header, _ := stream.Header()
 	g.ep.noteProxy(header)
 	for {
 		message, err := stream.Recv()
@@ -228,7 +244,7 @@ func receiveAll[M interface{ GetFailure() *boardpb.Result }](g *leg, stream inte
 	}
 }
 
-// broken explains the end of a stream.
+// broken turns the error with which a stream ended into the error of the try.
 func (g *leg) broken(err error) error {
 	refused := fromStatus(err)
 	switch st := status.Convert(err); {

@@ -22,9 +22,10 @@ import (
 // AppendOptions, Changes and boardpb.Item. The caller may change the name. Content that nothing attaches is deleted after
 // the cluster's grace period. It needs feature level 4. From level 5 on, a file keeps its executable bit.
 //
-// A transfer has no timeout while bytes move. It waits while its node has too many, continues on another node if one fails,
-// and ends with ErrUnavailable once it has got nowhere for Config.Timeout. ErrStoreUnavailable means that no node could use the
-// store. ErrTooLarge and ErrLimitAttachments come before any byte is sent. If r is a file that changes meanwhile, Upload fails.
+// A transfer has no timeout while bytes move. It waits while its node has too many transfers, continues on another node if one
+// fails, and ends with ErrUnavailable once it has made no progress for Config.Timeout. ErrStoreUnavailable means that no node could
+// use the store. ErrTooLarge and ErrLimitAttachments come before any byte is sent. If r is a file that changes meanwhile, Upload
+// fails.
 func (b *Board) Upload(ctx context.Context, name string, r io.ReaderAt, size int64, opts TransferOptions) (*boardpb.Attachment, error) {
 	if err := attachname.Check(name); err != nil {
 		return nil, refuseName(err)
@@ -44,7 +45,7 @@ func (b *Board) Upload(ctx context.Context, name string, r io.ReaderAt, size int
 	return u.stored, nil
 }
 
-// stampOf changes when a file is written. It is zero for other readers.
+// stampOf returns the size and modification time of a file, which change when it is written. It returns zeros if r is no file.
 func stampOf(r io.ReaderAt) (sizeAndTime [2]int64) {
 	if file, ok := r.(fs.File); ok {
 		if info, err := file.Stat(); err == nil {
@@ -60,7 +61,9 @@ func isProgram(r io.ReaderAt) bool {
 	if !ok {
 		return false
 	}
-	if runtime.GOOS == "windows" { // it has no executable bit, so a script would not run on a worker with Linux
+	// Windows has no executable bit, so the first bytes decide. Otherwise a script from Windows would not run on a worker with
+	// Linux.
+	if runtime.GOOS == "windows" {
 		start := make([]byte, 4)
 		_, _ = r.ReadAt(start, 0) // the upload reports a file that cannot be read
 		return string(start[:2]) == "#!" || string(start) == "\x7fELF"
@@ -85,8 +88,9 @@ type upload struct {
 	size   int64
 	opts   TransferOptions
 
-	resume   string // from a node; with it, any node continues behind the bytes that are stored
-	furthest int64  // the most bytes that a node has confirmed
+	// resume is a token that a node has issued. With it, any node continues after the bytes that are already stored.
+	resume   string
+	furthest int64 // the most bytes that a node has confirmed
 	stored   *boardpb.Attachment
 }
 
@@ -96,11 +100,13 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	if err != nil {
 		return g.broken(err)
 	}
-	_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{ // Recv has the failure
+	// If Send fails, Recv reports the failure.
+	_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{
 		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume}})
 	var flow *transfer.Flow
 	var received int64
 	var movedAt time.Time
+	// confirmed wakes the sending goroutine. sent waits for that goroutine, once it has been started, and returns its error.
 	confirmed, sent := make(chan struct{}, 1), func() error { return nil }
 	err = receiveAll(g, stream, func(m *wirepb.UploadResponse) (bool, error) {
 		if m.Attachment != nil {
@@ -113,6 +119,7 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 			if flow == nil || received > before {
 				movedAt = time.Now()
 			}
+			// The node has just accepted the upload, so sending begins after the bytes that it has stored.
 			if flow == nil {
 				flow = g.window.Open(int64(m.Stored))
 				sent = concurrent.Start(func() error { return u.send(ctx, g, stream, flow, int64(m.Stored), confirmed) })
@@ -121,11 +128,13 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 			concurrent.Notify(confirmed)
 		}
 		if received > u.furthest {
+			// Progress stops short of the total here. Upload reports the total once the file is stored.
 			if u.furthest, g.advanced = received, true; received < u.size {
 				u.opts.progress(u.name, received, u.size)
 			}
 		}
-		// In the end, the node may read all of an earlier copy to see whether that is sound.
+		// Once all bytes have arrived, every message counts as progress. The node may then need a long time to read an earlier copy
+		// of the same content, to see whether that copy is sound.
 		return received > before || received == u.size, nil
 	})
 	g.end(nil)
@@ -137,6 +146,7 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	if readFailure != nil || u.stored != nil {
 		return readFailure
 	}
+	// The node cannot resume the upload, so the next try starts from the beginning.
 	if errors.Is(err, ErrNotFound) && resultOf(err).Field == "resume" {
 		u.resume = ""
 		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "%s", resultOf(err).Message)
@@ -144,7 +154,8 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	return err
 }
 
-// send returns only failures of the source. Those of the stream reach its receiver.
+// send sends the file from offset on, as fast as flow allows. It returns an error only if the source cannot be read. A failure of
+// the stream is reported to the goroutine that receives from it.
 func (u *upload) send(ctx context.Context, g *leg, stream wirepb.Attachments_UploadClient, flow *transfer.Flow, offset int64, confirmed <-chan struct{}) error {
 	var data []byte
 	for offset < u.size && ctx.Err() == nil {

@@ -29,6 +29,7 @@ func (b *Board) uploadFrom(ctx context.Context, f attachfile.File, opts Transfer
 		return nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, "attach a copy of its content", "%q is not a regular file", f.Path)
 	}
 	stored, err := b.Upload(ctx, f.Name, file, info.Size(), opts)
+	// A byte beyond the size that was sent shows that the file has grown.
 	if more, _ := file.ReadAt(make([]byte, 1), info.Size()); err == nil && more > 0 {
 		return nil, changedFile(f.Name)
 	}
@@ -63,8 +64,8 @@ func listFiles(dir string) (found []attachfile.File, files []*boardpb.Attachment
 	return found, files, err
 }
 
-// uploadListed uploads the files, and replaces each entry of files by the stored attachment. That has a ticket,
-// which proves the upload, so a second call sends only the rest.
+// uploadListed uploads the files, and replaces each entry of files by the stored attachment. A stored attachment has a ticket, which
+// proves the upload. Entries with a ticket are skipped, so a second call sends only the rest.
 func (b *Board) uploadListed(ctx context.Context, found []attachfile.File, files []*boardpb.Attachment, opts TransferOptions) error {
 	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
 		if files[i].Ticket != "" {

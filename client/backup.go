@@ -9,9 +9,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Snapshot copies a snapshot of the whole state to w and says up to which entry it reaches. It holds every write
-// that was acknowledged before the call, so it needs a majority. Until the first byte is written other nodes are
-// tried; a stream that breaks later is an error: begin anew with an empty w.
+// Snapshot copies a snapshot of the whole state to w, and returns the index and term of the last Raft entry that it covers. The
+// snapshot holds every write that was acknowledged before the call, so it needs a majority. If a node fails before the first byte is
+// written, other nodes are tried. A stream that breaks later is an error: begin anew with an empty w.
 func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint64, err error) {
 	return cl.snapshot(ctx, w, false)
 }
@@ -27,7 +27,8 @@ func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index
 		defer cancel()
 		node := wirepb.NewClusterClient(ep.conn)
 		if !stale {
-			// An older node does not catch up for a snapshot, but it does to read the settings.
+			// A node of an older release does not catch up with the leader before it takes a snapshot. It does catch up before it
+			// reads the settings, so they are read first.
 			if _, err := node.Settings(cl.c.outgoing(opening), &wirepb.SettingsRequest{}); err != nil {
 				refused := fromStatus(err)
 				if errors.Is(refused, ErrUnavailable) {
@@ -55,7 +56,8 @@ func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index
 }
 
 // backUp tries node after node until one has begun to send a backup, or Config.Timeout is over.
-// The context of a try leaves time for the next node, and must not bound the transfer.
+// Each try gets the context opening, which ends early enough to leave time for the next node. The try must use it only to start the
+// transfer, not for the transfer itself.
 func (c *Client) backUp(ctx context.Context, try func(opening context.Context, ep *endpoint) (begun bool, err error)) error {
 	limited, stop := c.withCallLimits(ctx)
 	defer stop()

@@ -13,6 +13,7 @@ import (
 func (b *Board) As(name string) *Board {
 	c := cmp.Or(b.c.parent, b.c).named(name)
 	other, incarnation := c.Board(b.name), b.Incarnation()
+	// The other name's handle may belong to another incarnation of the board, as after a restore. Use b's incarnation then.
 	if bound := other.Incarnation(); bound != "" && incarnation != "" && bound != incarnation {
 		other = c.BoardOf(b.name, incarnation)
 	}
@@ -37,7 +38,9 @@ func (c *Client) named(name string) *Client {
 	}
 	child := newClient(cfg)
 	child.parent = c
-	if c.closed || c.node != nil || child.open() != nil { // the gateway's client has one caller and no endpoints
+	// The new client is closed from the start if c is closed, if it cannot be opened, or if c runs inside a node. Such a client
+	// serves one caller of the HTTP gateway, and has no endpoints to dial.
+	if c.closed || c.node != nil || child.open() != nil {
 		child.closed, child.routes = true, &router{c: child, closed: true}
 		child.cancel()
 		return child

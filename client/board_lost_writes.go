@@ -13,7 +13,8 @@ import (
 // refuses every later call. A write that gets it may have been done.
 var ErrRevWentBack = errors.New("the board's revision went backwards")
 
-// seenRev is what a handle knew when a call began. Answers that came later prove nothing about that call.
+// seenRev is the board's incarnation and revision as a handle knew them when a call began. The call's answer is compared with this,
+// because a revision that the handle learned later may rightly be newer than that answer.
 type seenRev struct {
 	incarnation string
 	rev         uint64
@@ -50,7 +51,8 @@ func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadRespon
 	return b.checkRev(seen, got.Incarnation, got.Rev)
 }
 
-// explainRefusal recognises a watch that cannot go on because the board is behind what it has delivered.
+// explainRefusal returns ErrRevWentBack if a node refuses to resume a watch because the board is now at a lower revision than the
+// watch has already delivered. It returns any other error unchanged.
 func (w *Watch) explainRefusal(err error) error {
 	w.mu.Lock()
 	resumed := w.confirmed

@@ -14,14 +14,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// checkEncoding refuses a request with a string that is not UTF-8. gRPC cannot encode it, and would
-// break the stream that other calls share, at every try.
+// checkEncoding refuses a request with a string that is not UTF-8. gRPC cannot encode such a request, so every try would break the
+// stream that the call shares with other calls.
 func (c *Client) checkEncoding(request proto.Message) error {
 	_, err := proto.Marshal(request)
 	return encodingError(request, err)
 }
 
-// The numbers of the calls in a SessionRequest.
+// The protobuf field numbers of a write and of a read in a SessionRequest.
 const (
 	applyField = 10
 	readField  = 11

@@ -21,16 +21,17 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
 }
 
-// claimBatch claims up to n items for a worker. A batch ends at an item that has had an attempt. Such an item
-// usually comes alone, and follows others only if each item needed a command of its own.
+// claimBatch claims up to n items for a worker. An item that is being retried ends the batch. Usually it is the only item of its
+// batch. It can follow other items only if they had to be claimed with one command each.
 func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boardpb.ClaimNext, n int) ([]*Lease, *boardpb.Result, error) {
 	return l.claimUpTo(ctx, work, opts, batchClaim{op: op, size: n, retriesAlone: true})
 }
 
 // batchClaim says which items make up a batch.
 type batchClaim struct {
-	op           *boardpb.ClaimNext
-	size         int
+	op   *boardpb.ClaimNext
+	size int
+	// retriesAlone ends the batch at an item that is past its first attempt.
 	retriesAlone bool
 }
 
@@ -40,7 +41,8 @@ func (c batchClaim) wantsMore(have []*Lease) bool {
 
 func endsInRetry(leases []*Lease) bool { return len(leases) > 0 && leases[len(leases)-1].Attempt() > 1 }
 
-// steps returns the claims of one work batch, for as many of the missing items as fit into a command.
+// steps returns the claims for one WorkBatch command, which calls its parts steps. There is one claim for each missing item, as far
+// as they fit. A claim with Joins refuses to put a retried item together with others. The first claim of a batch never has it.
 func (c batchClaim) steps(have int) []*boardpb.WorkStep {
 	op := &boardpb.WorkStep_ClaimNext{ClaimNext: c.op}
 	steps := slices.Repeat([]*boardpb.WorkStep{{Op: op, Joins: c.retriesAlone}}, min(c.size-have, boardpb.MaxWorkSteps))
@@ -67,12 +69,14 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 	keys := keysFrom(ctx)
 	leases, res, err := l.claimReady(ctx, work, keys, c, nil)
 	nothingReady := len(leases) == 0 && err == nil
+	// passes tells that what is in the claim's way may go by itself, so that waiting helps.
 	if nothingReady && opts.Wait > 0 && passes(res) {
 		leases, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{Wait: opts.Wait}, claimNextCommand(c.op))
 		if len(leases) == 0 {
 			return nil, res, err
 		}
-		leases, _, _ = l.claimReady(ctx, work, keys, c, leases) // the caller's next claim meets a refusal again
+		// A refusal can be ignored here, because the caller's next claim meets it again.
+		leases, _, _ = l.claimReady(ctx, work, keys, c, leases)
 	}
 	switch {
 	case len(leases) > 0:
@@ -87,6 +91,7 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 // claimReady adds items to leases without waiting. The Result or the error says why it got no more.
 func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClaim, leases []*Lease) (_ []*Lease, res *boardpb.Result, err error) {
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
+	// Claim many items with each command. If the cluster cannot do that, the second loop claims them one by one.
 	for c.wantsMore(leases) {
 		steps := c.steps(len(leases))
 		ans, err := l.b.sendBatch(keys.next(ctx), steps, send)
@@ -98,6 +103,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 		}
 		leases = append(leases, ans.leases...)
 		res = ans.step(len(steps) - 1).result
+		// Stop if nothing was granted, or if the last claim failed for another reason than lack of room in the answer.
 		if len(ans.leases) == 0 || res.Outcome != boardpb.Outcome_OUTCOME_OK && res.Field != boardpb.FieldAnswerFull {
 			l.check(res)
 			return leases, res, nil

@@ -26,12 +26,15 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 		waits.GetClaim().ConfirmMs = confirmMs(waits.GetClaim().GetDurationMs())
 	}
 	offering := ctx
-	if stringFrom(ctx, identityKey) == "" { // the confirmation brings the values, but a retry under the caller's key may skip it
+	// The offer need not carry the items' values, because the confirmation brings them. But a retry under the caller's own
+	// idempotency key may skip the confirmation, so the values are asked for then.
+	if stringFrom(ctx, identityKey) == "" {
 		offering = withoutValues(ctx, waits)
 	}
 	ans, err := l.await(offering, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
 	switch {
 	case err != nil:
+	// The cluster is too old for grants that must be confirmed, so the claim waits for an ordinary grant.
 	case featureConfirmedGrant.refusedIn(ans.result):
 		ans, _, err = l.search(ctx, work, waiting(cmd, wait))
 	case ans.result.Outcome == boardpb.Outcome_OUTCOME_OK:
@@ -40,7 +43,8 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 	return ans, err
 }
 
-// confirmMs stays below the lease's duration, because the board refunds only a grant that ends early.
+// confirmMs is how long an offer lasts for a lease of durationMs. It stays below that duration, because the board refunds the
+// attempt only if a grant ends early.
 func confirmMs(durationMs int64) int64 {
 	if durationMs <= 0 {
 		return confirmWithin.Milliseconds()
@@ -54,7 +58,9 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	res, ownKey := offer.result, stringFrom(ctx, identityKey) != ""
 	ctx = WithIdempotencyKey(ctx, "")
 	offered := granted(cmd, res)
-	inUse := func(g grant) bool { // to the confirming claim, every offered grant is a renewal
+	// inUse tells whether a grant must not be given back. The answer to the confirming claim marks every offered grant as a renewal,
+	// so such a grant is judged by the offer instead.
+	inUse := func(g grant) bool {
 		if i := slices.IndexFunc(offered, g.same); i >= 0 {
 			return l.mayBeInUse(cmd, offered[i], res.Replayed)
 		}
@@ -74,12 +80,15 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	case err != nil:
 		l.giveBackLater(offered, inUse)
 		return answer{}, err
-	case len(over) > 0 && ownKey: // a retry gets the first answer, however old it is
+	// A retry under the caller's idempotency key gets the first answer, however old it is. So the caller gets the leases, and those
+	// that have ended are marked as lost.
+	case len(over) > 0 && ownKey:
 		offer.leases = l.adopt(work, cmd, offer)
 		for _, i := range over {
 			lease := offer.leases[i]
 			lease.lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
-			// The lease's own timer may have come first. The caller must not see it before that has finished.
+			// The lease's own timer may have begun to end the lease first. The caller must not see the lease before that has
+			// finished.
 			if <-lease.Context().Done(); errors.Is(context.Cause(lease.Context()), ErrLost) {
 				<-lease.Lost()
 			}
@@ -99,7 +108,9 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	defer leave()
 	ans, err := l.await(ctx, again, true, inUse)
 	refused := ans.result.GetCode() != boardpb.Code_CODE_UNSPECIFIED
-	if refused || errors.Is(err, ErrNotDone) { // as when ctx has ended; after other errors await gives back
+	// The offer is not confirmed, so it is given back. ErrNotDone comes, for example, when ctx has ended. After any other error,
+	// await gives the offer back itself.
+	if refused || errors.Is(err, ErrNotDone) {
 		l.giveBackLater(offered, inUse)
 	}
 	if refused || err != nil {
@@ -107,7 +118,8 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	}
 	confirmed := granted(again, ans.result)
 	if !slices.EqualFunc(confirmed, offered, grant.same) {
-		leave() // refuse waits for the releases
+		// refuse waits for the releases, which cannot pass the gate while this claim is inside.
+		leave()
 		return refuse(confirmed)
 	}
 	// To the caller, this is the grant and no renewal.
@@ -119,7 +131,8 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	return ans, nil
 }
 
-// confirmation repeats the terms of cmd, because the grant may have gone to an earlier waiter of the loop with other terms.
+// confirmation builds the claim that confirms an offer. It repeats the duration and limits of cmd, because the offer may have been
+// made to an earlier waiting claim of the same loop, which asked for others.
 func confirmation(cmd *boardpb.Command, key string) *boardpb.Command {
 	op := &boardpb.Claim{Key: key}
 	if next := cmd.GetClaimNext(); next != nil {
@@ -132,8 +145,8 @@ func confirmation(cmd *boardpb.Command, key string) *boardpb.Command {
 	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
 }
 
-// overSince returns the indexes of the grants that have ended since a replayed answer was first given.
-// A claim would take their keys anew.
+// overSince returns the indexes of the grants that have ended since a replayed answer was first given. They must not be confirmed,
+// because the confirming claim would take their keys anew.
 func (l *Loop) overSince(ctx context.Context, res *boardpb.Result, offered []grant) (over []int, err error) {
 	if !res.Replayed {
 		return nil, nil
@@ -146,7 +159,8 @@ func (l *Loop) overSince(ctx context.Context, res *boardpb.Result, offered []gra
 		}
 		return over, nil
 	}
-	// The heartbeat extends nothing, so that the grant still lapses if no confirmation follows.
+	// A heartbeat finds out whether the one grant still stands. It asks for only 1 ms and so extends nothing: the grant still lapses
+	// if no confirmation follows.
 	beat := &boardpb.Heartbeat{Key: offered[0].key, Generation: res.Generation, ExtendMs: new(int64(1))}
 	ans, err := l.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: beat}})
 	if err == nil && (lapsed(ans.result) || ans.result.Code == boardpb.Code_CODE_LOOP_ENDED) {
@@ -163,8 +177,9 @@ func lapsed(res *boardpb.Result) bool {
 }
 
 // mayBeInUse tells whether somebody may work under a grant of cmd, so that it must not be given back.
-// recalled means that the board has repeated a remembered answer. For several keys, such an answer does not say which
-// of them the loop held before, and an attached Loop cannot know. The new ones among them then run out unconfirmed.
+// The parameter recalled means that the board has repeated a remembered answer. For several keys, such an answer does not say which
+// of them the loop held before. An attached Loop, which another process opened, cannot know that either. So all of them count as in
+// use, and the new grants among them expire unconfirmed.
 func (l *Loop) mayBeInUse(cmd *boardpb.Command, g grant, recalled bool) bool {
 	if g.res.Renewed || l.Held(g.key, g.res.Generation) != nil {
 		return true

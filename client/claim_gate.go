@@ -31,6 +31,7 @@ func (g *claimGate) enter(ctx context.Context, side gateSide, keys ...string) (l
 		return func() {}, nil
 	}
 	g.mu.Lock()
+	// The product is negative if calls of the other side are in flight for the key.
 	for slices.ContainsFunc(keys, func(key string) bool { return g.inside[key]*side < 0 }) {
 		if g.changed == nil {
 			g.changed = make(chan struct{})

@@ -18,10 +18,12 @@ import (
 // once. A few calls are in flight, and those that arrive meanwhile go together as soon as one is answered.
 // They go as one work batch, in which each call is a WorkStep.
 const (
-	// fewCalls may be in flight, alone or in batches, before further calls gather. So a small worker never waits,
-	// and a large one has one batch in flight, which costs the least.
+	// fewCalls is how many calls may be in flight, alone or in batches, before further calls are gathered.
+	// With this many calls in flight, a small worker never waits for a batch, and a large worker has one batch in flight, which
+	// costs the least.
 	fewCalls = 4
-	// maxSharedCalls go at once, so that the client and the nodes work at the same time for a very large worker.
+	// maxSharedCalls is the number of calls at which a batch is sent without waiting. For a very large worker, the client and the
+	// nodes then work at the same time.
 	maxSharedCalls = 128
 	// slowAfter is how long calls in flight keep others waiting. It bounds what a lost answer, a slow hook or a
 	// distant cluster adds to another caller's time.
@@ -31,10 +33,11 @@ const (
 const (
 	// maxSharedResult is the largest result that shares a commit. A larger one gains nothing and would slow the others.
 	maxSharedResult = 16 << 10
-	maxSharedBytes  = 256 << 10 // of a batch, which then goes at once
+	// maxSharedBytes is the size at which a batch is sent without waiting.
+	maxSharedBytes = 256 << 10
 )
 
-// The numbers of WorkBatch.steps, and of the fields of a WorkStep.
+// The protobuf field numbers of WorkBatch.steps, and of the fields of a WorkStep.
 const (
 	stepsField         = 1
 	stepLoopField      = 1
@@ -85,8 +88,8 @@ type sharedBatch struct {
 
 	tried chan struct{} // closed once the batch has an answer, or has had none for a call's usual time
 	lost  error         // set before tried closes, if the outcome is unknown
-	// shutOut is made with lost, and closed if the nodes refuse this client. A new token may mend that, so
-	// the batch goes on asking, but its callers do not wait for one.
+	// shutOut is made when lost is set, and closed if the nodes refuse this client. A new token may mend that, so the batch is still
+	// sent again and again, but its callers stop waiting.
 	shutOut chan struct{}
 
 	settled chan struct{} // closed once ans and err are final
@@ -101,16 +104,20 @@ func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
 	if cmd.GetClaimNext() == nil && !isSmallCompleteAndClaim(cmd.GetComplete()) {
 		return false
 	}
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*firstTry { // it needs shorter tries than a batch makes
+	// A caller with so little time needs shorter tries than a batch makes.
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*firstTry {
 		return false
 	}
-	if l.manual { // another process may renew it, and would keep a grant alive that this one never heard of
+	// The client does not renew a manual loop. Another process may do so, and would keep alive a grant that this process never heard
+	// of.
+	if l.manual {
 		return false
 	}
 	if l.c.node != nil || ctx.Err() != nil || l.b.features.lacks(featureWorkBatch) {
 		return false
 	}
-	return stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == "" // a batch cannot carry these for one caller
+	// A batch cannot carry the idempotency key or the call ID of one of its callers.
+	return stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == ""
 }
 
 func isSmallCompleteAndClaim(op *boardpb.Complete) bool {
@@ -125,6 +132,7 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 		return l.submitAlone(ctx, work, cmd)
 	}
 	if err := batch.await(ctx); err != nil {
+		// The caller leaves without its answer. Give back in the background whatever the batch gets for it.
 		l.tidyUp(func() {
 			if <-batch.settled; batch.err == nil {
 				res := batch.ans.step(i).result
@@ -138,7 +146,8 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 		if batch.alone != nil {
 			defer l.b.callsEnded(*batch.alone)
 		}
-		// A caller with a deadline goes on trying until then.
+		// Send the command alone if it could not go in a batch. Do so too if the batch surely had no effect and the caller has a
+		// deadline, because such a caller goes on trying until then.
 		if _, patient := ctx.Deadline(); errors.Is(batch.err, errOneByOne) || patient && !errors.Is(batch.err, ErrUnknown) {
 			return l.submitAlone(ctx, work, cmd)
 		}
@@ -146,11 +155,14 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 	}
 	ans := batch.ans.step(i)
 	l.answeredInBatch(ans.result)
+	// FieldAnswerFull marks a part that was skipped because the batch's answer had no room for it. That part is either the whole
+	// command, or the claim that came with a completion.
 	switch res := ans.result; {
 	case res.Field == boardpb.FieldAnswerFull:
 		return l.submitAlone(ctx, work, cmd)
 	case len(res.Results) > 0 && res.Results[0].Field == boardpb.FieldAnswerFull:
-		res.Results = nil // as from a cluster that cannot claim with a completion, so the caller claims again
+		// Without Results, the answer looks as if the cluster cannot claim with a completion, so the caller claims again.
+		res.Results = nil
 	}
 	ans.leases = l.adopt(work, cmd, ans)
 	return ans, nil
@@ -197,7 +209,8 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 		batch = b.newSharedBatch()
 	}
 	encoded, err := appendStep(*batch.encoded, cmd)
-	if err != nil || len(encoded)-len(*batch.encoded) > 2*maxSharedResult { // alone, it gets the refusal that says why
+	// A command that cannot be encoded or is too large goes alone, so that it gets a refusal of its own that says why.
+	if err != nil || len(encoded)-len(*batch.encoded) > 2*maxSharedResult {
 		return nil, 0, s.countInFlight(1)
 	}
 	*batch.encoded = encoded
@@ -281,8 +294,9 @@ func (b *Board) sendGathered() {
 	close(batch.tried)
 }
 
-// handOut wakes the callers of an answered batch, which count as in flight until all have run. So those who come
-// right back form the next batch. Otherwise the first few would go alone, and the rest would wait for their answers.
+// handOut wakes the callers of an answered batch. Their calls count as in flight until all of them have woken, so the callers that
+// come right back with another call form the next batch. Otherwise the first few would go alone, and the rest would wait for their
+// answers.
 func (b *Board) handOut(batch *sharedBatch, f flight) {
 	s := &b.sharing
 	s.mu.Lock()
@@ -297,8 +311,8 @@ func (b *Board) handOut(batch *sharedBatch, f flight) {
 	b.callsEnded(f)
 }
 
-// sendShared sends a batch. If the answer is lost, it asks until it knows or the client closes, because
-// keepalives would hold for ever what the batch was granted.
+// sendShared sends a batch. If the answer is lost, it sends the batch again until it has an answer or the client closes. Otherwise
+// the loops' keepalives would renew for ever the leases that the batch was granted, although no caller knows of them.
 func (b *Board) sendShared(batch *sharedBatch, f flight) {
 	key, release := b.c.ReserveKey()
 	defer release()

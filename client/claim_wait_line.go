@@ -12,8 +12,8 @@ import (
 // This file decides how a claim waits: on the board while that has room for it, and otherwise by polling.
 
 const (
-	// maxWaitsPerPattern is how many claims of one handle wait on the board for the same pattern.
-	// It leaves half of the board's places to others.
+	// maxWaitsPerPattern is how many claims of one Board handle may wait on the board for the same pattern. The board limits the
+	// number of waiting claims, and this leaves half of that number to other clients.
 	maxWaitsPerPattern = 512
 	pollEvery          = time.Second
 	// pollSpacing slows polling down when claims poll for many different patterns, to about 500 commands a second.
@@ -57,9 +57,9 @@ func (ws *waitLines) pollInterval() time.Duration {
 	return max(pollEvery, time.Duration(len(ws.byTarget))*pollSpacing)
 }
 
-// search sends a claim, and returns its answer and the command that got it. Below feature level 2 a
-// node looks at only a part of a long queue and says where to go on, and search goes on there,
-// unless the command has the caller's own idempotency key.
+// search sends a claim, and returns its answer and the command that got that answer. Below feature level 2, a node looks at only a
+// part of a long queue and says where to continue. search then claims again from there, unless the command has the caller's own
+// idempotency key.
 func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, *boardpb.Command, error) {
 	for {
 		ans, err := l.submit(ctx, work, cmd)
@@ -87,12 +87,14 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 		return ans, err
 	}
 	cause, until := awaitedIn(ctx), time.Now().Add(wait)
+	// passes tells that what is in the claim's way may go by itself. cause remembers the first such obstacle.
 	for err == nil && passes(ans.result) {
 		cause.begin(ans.result)
 		if ans, err = l.waitInLine(ctx, work, cmd, last, until, ans.result.Open); err != nil || !lapsed(ans.result) {
 			break
 		}
-		// The grant came while this program was suspended or cut off, or a newer takeover has ended it.
+		// The wait got a grant, but the grant ended before it was confirmed. It came while this program was suspended or cut off, or
+		// a newer takeover has ended it. Claim again, but do not take the key from its new holder.
 		if cmd = waiting(cmd, 0); cmd.GetClaim() != nil {
 			cmd.GetClaim().Takeover = false
 		}
@@ -101,12 +103,14 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	return cause.unlessDeleted(ctx, ans), err
 }
 
-// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd,
-// and wasOpen says that it found the queue open.
+// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd. wasOpen
+// says that this search found the queue open, which means that more items may be posted.
 func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command, until time.Time, wasOpen bool) (answer, error) {
 	line, leave := l.b.lines.join(cmd)
 	defer leave()
-	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
+	// maxWaitsPerPattern applies only to claims of the next item. A claim of a named key always tries to wait on the board, which
+	// keeps the order of arrival.
+	limited := cmd.GetClaimNext() != nil
 	if !limited || line.onBoard.tryTake() {
 		ans, err := l.waitOnBoard(ctx, work, last, max(time.Until(until), time.Millisecond))
 		if limited {
@@ -128,7 +132,8 @@ func noRoomToWait(res *boardpb.Result) bool {
 func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitLine, until time.Time, wasOpen bool) (answer, error) {
 	wait, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
-	if !l.manual { // only its own polls keep a manual loop alive, so it does not queue
+	// The client sends no keepalives for a manual loop. Only its own polls keep it alive, so it does not wait for its turn to poll.
+	if !l.manual {
 		select {
 		case line.polling <- struct{}{}:
 			defer line.polling.give()
@@ -154,7 +159,8 @@ func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitL
 	}
 }
 
-// markFinished gives a polling claim the answer that the board gives to waiting ones once a finished queue is empty.
+// markFinished checks whether the queue is finished and empty. If so, it changes res into the answer that the board gives to the
+// claims that wait there, and returns true.
 func (l *Loop) markFinished(ctx context.Context, cmd *boardpb.Command, res *boardpb.Result) bool {
 	pattern := cmd.GetClaimNext().GetPattern()
 	queue, _, err := l.b.Queue(ctx, pattern, ReadOptions{})

@@ -9,9 +9,9 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// WithOnWait makes a claim call notify before it begins to wait, with the answer that says what is in
-// its way. The context is for one wait: a claim that is repeated with it, for example in a new loop,
-// continues that wait and does not call notify again. [Loop.Step] calls it too, with the first refusal that it waits out.
+// WithOnWait makes a claim call notify before it begins to wait. notify gets the answer that says what is in the claim's way. The
+// context is for one wait: a claim that is repeated with it, for example in a new loop, continues that wait and does not call notify
+// again. [Loop.Step] also calls notify, with the first refusal after which it waits and tries again.
 func WithOnWait(ctx context.Context, notify func(inTheWay *boardpb.Result)) context.Context {
 	return context.WithValue(ctx, waitKey, &awaited{notify: notify})
 }
@@ -35,9 +35,9 @@ func (a *awaited) begin(inTheWay *boardpb.Result) {
 	}
 }
 
-// unlessDeleted handles a claim that waited for a blocked item which was deleted meanwhile. The board may then grant the
-// bare key, as if it were a lock. unlessDeleted gives that grant back and refuses the claim. The board refuses it by itself
-// only while the claim waits there, and only from feature level 3 on.
+// unlessDeleted returns ans, unless the claim waited for a blocked item and that item was deleted meanwhile. The board may then
+// grant the bare key, as if it were a lock. unlessDeleted gives that grant back and refuses the claim. The board refuses such a
+// claim by itself only if the claim waits on the board instead of polling, and only from feature level 3 on.
 func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 	first, res := a.first.Load(), ans.result
 	key := first.GetKey()

@@ -14,14 +14,15 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// claimWindow bounds the bytes of the claims and completions that a client has in flight. A grant brings the item's value,
-// and nobody can renew its lease before it has arrived. Hundreds of them on a thin link would expire on their way. The
-// window grows while answers come quickly, so it does not hold a fast link back.
+// claimWindow bounds the bytes of the claims and completions that a client has in flight. A grant brings the item's value, and
+// nobody can renew the lease before the grant has arrived. With hundreds of grants on a slow link, the leases would expire on the
+// way. The window grows while answers come quickly, so it does not hold a fast link back.
 type claimWindow struct {
 	expected atomic.Int64 // bytes of values in the recent answers
 
-	mu      sync.Mutex
-	grown   int // beyond leastClaimWindow
+	mu sync.Mutex
+	// grown is how many bytes the window has beyond leastClaimWindow, and used is how many are in flight.
+	grown   int
 	used    int
 	failing bool            // the last call got no answer
 	line    []*windowWaiter // the calls that wait for room, in the order of arrival
@@ -67,6 +68,7 @@ func (w *claimWindow) note(leases []*Lease) {
 	for _, lease := range leases {
 		bytes += int64(len(lease.value))
 	}
+	// The estimate rises at once, and falls by at most an eighth with each answer. Very small values are not worth tracking.
 	if before := w.expected.Load(); len(leases) > 0 && max(bytes, before) >= lightClaim/2 {
 		w.expected.Store(max(bytes, before*7/8))
 	}
@@ -98,6 +100,7 @@ func (c *Client) enterWindow(ctx context.Context, bytes int) error {
 		case err != nil:
 			return unanswered(boardpb.Proposed_PROPOSED_NO, err, "earlier claims and results of this client still wait for their answers")
 		case !failing:
+			// The earlier calls get their answers, so the time waited so far does not count against the timeout.
 			transfer.Excuse(ctx)
 		}
 	}

@@ -30,8 +30,8 @@ func (c *Client) memberEndpoints(ctx context.Context, local bool) ([]string, err
 	return members.Endpoints, err
 }
 
-// settleLogin detaches a Config from its saved login if the caller has replaced the endpoints or the token. Otherwise
-// it lets the client find the nodes that other programs have saved in that login.
+// settleLogin detaches a Config from its saved login if the caller has replaced the endpoints or the token. Otherwise it sets
+// FindNodes, so that the client finds the nodes that other programs have saved in that login.
 func (c *Config) settleLogin() {
 	login := c.login
 	if login == nil || !slices.Equal(c.Endpoints, login.Endpoints) || c.Token+c.TokenFile != "" {
@@ -45,6 +45,7 @@ func (c *Config) settleLogin() {
 // Called with r.mu held.
 func (r *router) noteMembers(list *wirepb.MembersResponse) {
 	r.clusterID.Store(list.ClusterId)
+	// A node that announces changes of the members can do so only over an open connection.
 	if announcesMembers(list.Members[0]) {
 		r.stayConnected()
 	}

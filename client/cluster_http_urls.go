@@ -21,7 +21,8 @@ func (cl *Cluster) HTTPURLs(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(cl.c.outgoing(ctx), cl.c.cfg.Timeout)
 	defer cancel()
 	began := time.Now()
-	// The first node was probably connected already. The others also need the round trips of a handshake.
+	// After the first answer, the other nodes get a second plus three times as long as that answer took. The first node was probably
+	// connected already, whereas the others also need the round trips of a handshake.
 	first := sync.OnceFunc(func() { time.AfterFunc(time.Second+3*time.Since(began), cancel) })
 	s := &httpSearch{routes: cl.c.routes, answered: first, asked: map[*endpoint]bool{}}
 	s.askNew(ctx)
@@ -70,8 +71,8 @@ func (s *httpSearch) ask(ctx context.Context, ep *endpoint) {
 	s.askNew(ctx)
 }
 
-// recordedMembers waits for a node that has a leader but is not in the cluster's record yet. A new node serves calls in
-// that state, and only its record tells whether the caller reached it at its own port.
+// recordedMembers asks a node for the cluster's members. It asks again while the node has a leader but is not among the members yet.
+// A new node serves calls in that state, but only its entry in the list tells whether the caller reached it at its own port.
 func recordedMembers(ctx context.Context, ep *endpoint) (*wirepb.MembersResponse, error) {
 	for {
 		answer, err := wirepb.NewClusterClient(ep.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
@@ -90,8 +91,8 @@ func ownRecord(answer *wirepb.MembersResponse) int {
 	return slices.IndexFunc(answer.Members, func(n *boardpb.Node) bool { return n.Id == answer.NodeId })
 }
 
-// httpURLFrom is the HTTP port of a node as seen by a client that reached the node at dialed, or "" if that
-// cannot be told. A wrong guess could send the client's token and writes to another cluster.
+// httpURLFrom returns the HTTP URL of a node for a client that reached the node at the address dialed. It returns "" if it cannot be
+// sure, because a wrong guess could send the client's token and writes to another cluster.
 func httpURLFrom(dialed string, answer *wirepb.MembersResponse) string {
 	at, err := url.Parse(answer.HttpUrl)
 	self := ownRecord(answer)
@@ -103,8 +104,10 @@ func httpURLFrom(dialed string, answer *wirepb.MembersResponse) string {
 	switch {
 	case port != ownPort: // a tunnel or a mapped port, which says nothing of the node's other ports
 		return ""
+	// The node gives no host that others can dial, so the dialed host takes its place.
 	case !usable(at.Host):
 		at.Host = net.JoinHostPort(host, at.Port())
+	// The node serves HTTP only to its own machine, and the client may be on another.
 	case isLoopback(at.Hostname()) && !isLoopback(host):
 		return ""
 	}

@@ -18,7 +18,8 @@ import (
 // DefaultJoinTTL is how long a join string works unless InviteNode is told otherwise.
 const DefaultJoinTTL = time.Hour
 
-// maxInviteEndpoints keeps a string short enough to paste. Its holder learns of further nodes from these.
+// maxInviteEndpoints keeps a join string or login string short enough to paste. Its holder learns of further nodes from those that
+// it lists.
 const maxInviteEndpoints = 9
 
 // Invitation is a join string or a login string. Text is as secret as a password, and exists nowhere else.
@@ -28,9 +29,10 @@ type Invitation struct {
 	Endpoints []string // the gRPC addresses that Text names
 }
 
-// Invite creates a token as CreateCredential does, and returns it as a login string, which also names the nodes and pins
-// their authority. Endpoints replace the nodes' own addresses, for a holder who reaches them through others.
-// It adds ErrWrongState to the refusals of CreateCredential, for a cluster without TLS.
+// Invite creates a token as CreateCredential does, and returns it as a login string, which also lists the nodes and pins their
+// certificate authority. If endpoints are given, the string lists them instead of the nodes' own addresses. That is for a holder who
+// reaches the nodes at other addresses.
+// Invite has the refusals of CreateCredential, and returns ErrWrongState for a cluster without TLS.
 func (c *Client) Invite(ctx context.Context, cred *boardpb.Credential, ttl time.Duration, endpoints ...string) (Invitation, error) {
 	if cred.GetCertificate() != "" {
 		return Invitation{}, inviteRefusal(boardpb.Code_CODE_BAD_REQUEST, "certificate", "a login string holds a token, not a certificate",
@@ -39,9 +41,9 @@ func (c *Client) Invite(ctx context.Context, cred *boardpb.Credential, ttl time.
 	return c.invite(ctx, invite.Login, cred, ttl, endpoints)
 }
 
-// InviteNode returns a join string. Until ttl is over or it is revoked, it makes any number of machines nodes, and so gives them
-// full control of the cluster. A ttl of 0 means DefaultJoinTTL. A cluster that does not hold its authority's key refuses
-// with ErrWrongState.
+// InviteNode returns a join string. Until ttl is over or the string is revoked, any number of machines can use it to become nodes,
+// which gives them full control of the cluster. A ttl of 0 means DefaultJoinTTL. A cluster that does not hold the key of its
+// certificate authority refuses with ErrWrongState.
 func (c *Client) InviteNode(ctx context.Context, ttl time.Duration, endpoints ...string) (Invitation, error) {
 	return c.invite(ctx, invite.Join, &boardpb.Credential{Principal: "join", AdmitsNodes: true}, cmp.Or(ttl, DefaultJoinTTL), endpoints)
 }
@@ -103,8 +105,8 @@ func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, e
 	return members, err
 }
 
-// readdressLoneNode asks the only node where it is. If it has just moved, as from dev to serve, its record is out of date,
-// and the string would have no other address.
+// readdressLoneNode asks the node of a one-node cluster for its address, and puts that into members. If the node has just moved, as
+// from `raftboard dev` to `raftboard serve`, its recorded address is out of date, and the invitation would have no other.
 func (c *Client) readdressLoneNode(ctx context.Context, members []*boardpb.Node) error {
 	if len(members) != 1 || members[0].Id == "" {
 		return nil

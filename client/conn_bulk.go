@@ -12,8 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// bulkLink is the connection that carries a node's files, so that no call waits behind them. gRPC fits its
-// receive window to the link, and window does the same for uploads.
+// bulkLink is a separate connection to a node for attached files, so that no call waits behind them. For downloads, gRPC fits the
+// bytes in flight to the speed of the link. The field window does the same for uploads.
 type bulkLink struct {
 	node   wirepb.AttachmentsClient
 	meter  transfer.Meter
@@ -47,10 +47,11 @@ func (e *endpoint) bulk() (*bulkLink, error) {
 }
 
 const (
-	// transferSilence is how long a connection may bring nothing, although its node speaks every second.
+	// transferSilence is how long a connection may bring nothing before the try is given up. A healthy node sends something every
+	// second.
 	transferSilence = handshakeTimeout
-	// transferStall is how long a stream may get nowhere on a connection that lives. On a thin link, a single
-	// message can take much of that.
+	// transferStall is how long a stream may move no data on a connection that is alive. On a slow link, a single message can take
+	// much of that time.
 	transferStall = 3 * time.Minute
 )
 
@@ -90,6 +91,7 @@ func (g *leg) watch(ctx context.Context) {
 	}
 }
 
+// setBusy records whether the client is handling a message. moved says that the message was progress, and not only a sign of life.
 func (g *leg) setBusy(busy, moved bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,19 +12,21 @@ import (
 	"raftboard/internal/network/transfer"
 )
 
-// This file finds an endpoint whose connection stands, bounds how long that may take, and tells Config.OnState what it meets.
+// This file finds an endpoint with a working connection, bounds how long that may take, and tells Config.OnState of failures and
+// recoveries.
 
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.
 const headStart = 250 * time.Millisecond
 
-// slowHandshake is the time to connect from which a call should rather be forwarded than wait for another connection.
+// slowHandshake is the time to connect from which the cluster counts as far away. It is then faster to let a connected node forward
+// a call than to wait for a connection to another node.
 const slowHandshake = 20 * time.Millisecond
 
 var errOvertaken = errors.New("did not answer while another endpoint did")
 
-// firstReachable waits at most limit for ep to connect or fail, and returns it. If ep stays silent,
-// all endpoints connect at once, so that silent ones cannot use up the time of a call one by one.
-// It then returns the first that stands, or ep and errConnect if none does.
+// firstReachable waits at most limit for ep to connect or fail, and returns ep if it does either. If ep stays silent, all endpoints
+// connect at once, so that silent ones cannot use up the time of a call one by one. firstReachable then returns the first endpoint
+// that is connected, or ep and errConnect if none is.
 func (r *router) firstReachable(ctx context.Context, ep *endpoint, limit time.Duration) (*endpoint, error) {
 	if ep.connected() {
 		return ep, nil
@@ -37,6 +39,7 @@ func (r *router) firstReachable(ctx context.Context, ep *endpoint, limit time.Du
 		if time.Since(began) >= slowHandshake {
 			r.far.Store(true)
 		}
+		// errConnect means that ep is still connecting. Any other result, even a failure, is for the caller to handle.
 		if !errors.Is(err, errConnect) {
 			return ep, nil
 		}
@@ -143,12 +146,13 @@ func contextError(ctx context.Context) error {
 const (
 	reportedUp int32 = iota
 	reportedDown
-	reportedSilent // its connection stands, so its next answer is the news that it is back
+	// reportedSilent is for an endpoint that is connected but does not answer. Its next answer shows that it is back.
+	reportedSilent
 )
 
-// reserveReport fixes the place of a session's start or end among the calls of Config.OnState, and returns the function that
-// makes that call. Reserve before you wake the session's callers, so that neither their next session nor Close is reported first.
-// Call the function after waking them, because OnState may need a lock that one of them holds.
+// reserveReport fixes the place of a session's start or end in the order of the calls of Config.OnState, and returns the function
+// that makes that call. Call reserveReport before you wake the session's callers, so that neither their next session nor Close is
+// reported first. Call the returned function after waking them, because OnState may need a lock that one of them holds.
 func (e *endpoint) reserveReport(kind StateKind) func(cause error) {
 	if e.c.cfg.OnState == nil || e.c.ctx.Err() != nil {
 		return func(error) {}
@@ -184,8 +188,8 @@ func (e *endpoint) reportAnswer() {
 	}
 }
 
-// connected picks an endpoint and waits until its connection stands, going on to others
-// until ctx ends. The caller uses it and then calls exit.
+// connected picks an endpoint and waits until it is connected, going on to other endpoints until ctx ends. The caller must call the
+// endpoint's exit method when it has finished with it.
 func (c *Client) connected(ctx context.Context, want place) (*endpoint, error) {
 	var paused pauses
 	for {

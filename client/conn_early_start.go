@@ -17,8 +17,9 @@ import (
 // HTTP/2 lets a client send calls before it has the server's settings, but gRPC waits a round trip for them.
 // So gRPC is handed empty settings at once, and takes the real ones for an update.
 
-// transportCredentials let an endpoint's first connection start early, if the client has a token and shows no certificate.
-// A server refuses a certificate only after the handshake, and the outcome of a write sent by then would be unknown.
+// transportCredentials lets an endpoint's first connection start early, if the client has a token and shows no certificate. A client
+// with a certificate must wait: a server refuses a certificate only after the handshake, and the outcome of a write sent by then
+// would be unknown.
 func (e *endpoint) transportCredentials(failed func(error)) credentials.TransportCredentials {
 	if e.c.cfg.TLS == nil {
 		return certs.Client(nil, failed)
@@ -57,7 +58,9 @@ func (e earlyStart) Clone() credentials.TransportCredentials { return e }
 
 func (e earlyStart) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := e.TransportCredentials.ClientHandshake(ctx, authority, raw)
-	if err != nil || e.waits.Swap(true) { // later connections wait, so that a server which hangs up counts as unreachable
+	// Only the first connection starts early. Later ones wait for the settings, so that a server which hangs up counts as
+	// unreachable.
+	if err != nil || e.waits.Swap(true) {
 		return conn, info, err
 	}
 	return newEarlyConn(conn), info, nil
@@ -93,6 +96,8 @@ func (c *earlyConn) Write(b []byte) (int, error) {
 	}
 	var out []byte
 	rest := bytes.NewBuffer(b)
+	// Each round passes on the rest of the current frame, and collects the header of the next. A complete header is dropped if it is
+	// the acknowledgement. Otherwise it is passed on, and its first three bytes give the length of its frame.
 	for rest.Len() > 0 && !c.dropped {
 		payload := rest.Next(c.passing)
 		out, c.passing = append(out, payload...), c.passing-len(payload)

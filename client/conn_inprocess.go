@@ -34,6 +34,7 @@ func InProcess(node inprocess.Conn) *Client {
 func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
 	left := c.cfg.NoLeader       // the time for all tries, without the waits in inprocess.Pace
 	var searchTime time.Duration // extra time for each try of a long read
+	// A held request is one that the node may keep open for as long as the try lasts.
 	if isLongRead(req.read) {
 		req.held, searchTime = false, gatewaySearchTime-left
 	} else if req.held {
@@ -65,6 +66,7 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 			return ans.result
 		})
 		c.lanes.record(cmd, res, false)
+		// The command waits for a background job of the cluster, and callPastJob repeats it.
 		if ans.uncertain = uncertain; req.outwaitsJob(res) {
 			return ans, nil
 		}
@@ -85,8 +87,10 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				left = time.Until(until)
 				continue
 			}
+		// These two refusals are not retried here. They become errors below.
 		case boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_READ_TIMEOUT:
 		default:
+			// The answer stands, unless an earlier try may have taken effect and this refusal does not tell whether it did.
 			if !uncertain || !hidesEarlierTries(cmd, res) {
 				return ans, nil
 			}
@@ -102,7 +106,7 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 	}
 }
 
-// inProcessConn is a connection that always stands.
+// inProcessConn makes the node in this process look like a gRPC connection that is always ready.
 type inProcessConn struct{ inprocess.Conn }
 
 func (inProcessConn) Connect()                                                    {}
@@ -146,7 +150,8 @@ func (w *inProcessWatch) pass(m *wirepb.WatchResponse) error {
 
 func (w *inProcessWatch) CloseSend() error { return nil }
 
-// RecvMsg leaves Live unset, so that the watch never moves to a shared stream.
+// RecvMsg copies the next message, but not its field Live. With that field set, Watch would move to a stream that it shares with
+// other watches.
 func (w *inProcessWatch) RecvMsg(into any) error {
 	m, open := <-w.messages
 	if !open {

@@ -21,7 +21,8 @@ type express struct {
 
 const (
 	expressPingEvery = 500 * time.Millisecond
-	expressBytes     = 32 << 10 // of a request; a heartbeat with a larger checkpoint is a transfer itself
+	// expressBytes is the largest request for the express connection. A heartbeat with a larger checkpoint would hold up the others.
+	expressBytes = 32 << 10
 )
 
 // urgent tells whether a request keeps leases alive, or asks what became of them.
@@ -55,8 +56,8 @@ func (x *express) current() *session {
 	return x.session
 }
 
-// expressStallsAfter is the silence after which renewals return to the first connection, until the second speaks again.
-// A firewall may drop just one of them.
+// expressStallsAfter is how long the express connection may be silent before renewals return to the first connection. They stay
+// there until the express connection answers again. A firewall may drop just one of the two.
 const expressStallsAfter = time.Second
 
 // alive tells whether the express connection has heard from the node lately.

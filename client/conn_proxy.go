@@ -9,9 +9,10 @@ import (
 
 // This file has what the client does differently when a proxy stands between it and the nodes.
 
-// outOfReach tells whether an endpoint that the client has learned from the cluster has failed, and is still not connected.
-// Behind a proxy or a mapped port it never will be, so calls skip it, and it connects only in the background. Otherwise calls
-// would keep trying it, and never return to the proxy, whose pause after an outage is longer. Called with router.mu held.
+// outOfReach tells whether a learned endpoint has failed and is still not connected. An endpoint is learned if its address came from
+// the cluster and not from the Config. Behind a proxy or a mapped port, such an address never works, so calls skip it, and it
+// connects only in the background. Otherwise calls would keep trying it after an outage, and never return to the proxy, which has a
+// longer pause between its tries. Called with router.mu held.
 func (e *endpoint) outOfReach() bool {
 	if e.configured || e.health.failures == 0 || e.connected() {
 		return false
@@ -27,8 +28,8 @@ func (e *endpoint) noteProxy(header metadata.MD) {
 	}
 }
 
-// abandonSilent makes the next call open a new session if a proxy carries this one, and reports whether it does. A proxy
-// answers pings itself, so nothing else would end the stream to a node that hangs or has lost its power.
+// abandonSilent ends the silent session s if it goes through a proxy, so that the next call opens a new session. It reports whether
+// it has done so. A proxy answers pings itself, so nothing else would end the stream to a node that hangs or has lost its power.
 func (e *endpoint) abandonSilent(s *session) bool {
 	if !e.proxied.Load() {
 		return false

@@ -20,8 +20,8 @@ import (
 
 // ProfileConfig returns the endpoints, authorities and token that `raftboard login` saved under a name. The name "" means
 // the profile of RAFTBOARD_PROFILE, or else the current one. Dial never reads a profile by itself.
-// A running client takes over a new login to the same cluster. After a logout or a login to another, it keeps what it has.
-// Unless you replace the endpoints or the token, it also saves the addresses of new nodes in the profile.
+// A running client takes over a new login to the same cluster. After a logout, or a login to another cluster, it keeps what it has.
+// Unless you replace the endpoints or the token, the client also saves the addresses of new nodes in the profile.
 func ProfileConfig(name string) (Config, error) {
 	store := profile.UserStore()
 	named := cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable)))
@@ -36,6 +36,7 @@ func ProfileConfig(name string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("client: %w; `raftboard login` saves one", err)
 	}
+	// It is an error if RAFTBOARD_LOGIN is for another cluster than the profile, unless the profile was asked for by name.
 	if err := p.CheckLoginVariable(); err != nil && named == "" {
 		return Config{}, fmt.Errorf("client: %w: run `raftboard login`, name the profile, or use LoginConfig", err)
 	}
@@ -87,7 +88,8 @@ type Membership struct {
 	Endpoints []string // the gRPC addresses that others can dial, sorted; at most nine
 }
 
-// Membership needs no role. With local, one node answers from what it knows, which is cheap and works without a leader.
+// Membership returns the cluster's ID and the addresses of its nodes. It needs no role. If local is true, one node answers from what
+// it knows, which is cheap and works without a leader.
 func (cl *Cluster) Membership(ctx context.Context, local bool) (Membership, error) {
 	var members *wirepb.MembersResponse
 	var err error

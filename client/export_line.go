@@ -18,6 +18,7 @@ const (
 // splitExportLine returns the JSON members of one line of an export. If the line is an entry in the form that Export writes,
 // its value is returned separately and is not among the members.
 func splitExportLine(text []byte) (members map[string]json.RawMessage, value []byte, err error) {
+	// In a line that Export wrote, the value is the last member before the checksum, which has a fixed length.
 	before, quoted, found := bytes.Cut(text[:max(len(text)-exportSumBytes, 0)], []byte(exportValueStart))
 	if found && bytes.HasPrefix(before, []byte(`{"entry":`)) {
 		value = unquoteValue(string(quoted))
@@ -38,8 +39,10 @@ func unquoteValue(quoted string) []byte {
 	for value := make([]byte, 0, len(rest)); ; {
 		plain, _, escapes := strings.Cut(rest, `\`)
 		switch quote := strings.IndexByte(plain, '"'); {
+		// The closing quote ends the text, as it must.
 		case quote >= 0 && quote == len(rest)-1:
 			return append(value, plain[:quote]...)
+		// A quote comes too early, or the closing quote is missing.
 		case quote >= 0, !escapes:
 			return nil
 		}

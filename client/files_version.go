@@ -8,7 +8,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// wholeFile is the most that one read returns. No shared file is larger.
+// wholeFile is the most bytes that one read returns. No shared file is larger.
 const wholeFile = 256 << 10
 
 // IsFileVersion reports whether a text names a version of a shared file, as f-3@2 and file:f-3@2 do.
@@ -19,8 +19,8 @@ func IsFileVersion(text string) bool {
 // isLineRange checks two line numbers, which count from 1. A last line of -1 is the end of the file.
 func isLineRange(first, last int64) bool { return first >= 1 && (last >= 1 || last == -1) }
 
-// ViewFileVersion shows a version of a shared file, such as f-3@2, if the board still keeps it. Lines
-// and the Result are as for ViewFile, but this is only a read: the file does not count as seen.
+// ViewFileVersion shows a version of a shared file, such as f-3@2, if the board still keeps it. The parameter lines and the Result
+// are as for ViewFile. Unlike ViewFile, it is only a read, so the board does not record that the caller has seen the file.
 func (b *Board) ViewFileVersion(ctx context.Context, version string, opts ReadOptions, lines ...int64) (*boardpb.Result, error) {
 	q := &wirepb.ContentQuery{Key: "file:" + strings.TrimPrefix(version, "file:"), LimitBytes: wholeFile, Nonce: randomHex(8)}
 	if len(lines) > 0 {

@@ -20,7 +20,7 @@ import (
 // This file downloads the input files of a job, and handles transfers that fail through no fault of the item, as when
 // the store is down. Such a failure is called blameless. It postpones the item, and uses no attempt.
 
-// HasAttachments tells whether the item or the results of its prerequisites may have files. It asks nobody.
+// HasAttachments tells whether the item or the results of its prerequisites may have files. It makes no call to the cluster.
 func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 
 // Download writes the item's files to dir, and those of its prerequisites' results to dir/needs/KEY, as [Board.DownloadAll]
@@ -92,17 +92,20 @@ func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, f
 // timeToPostpone is how long before its time limit an attempt stops waiting for its files.
 const timeToPostpone = 2 * time.Second
 
-// moveFiles calls move again after each blameless failure, and gives up when the files have made no progress for
-// the time patience. That time begins anew with each failure for which waitsOut returns true.
+// moveFiles calls move again after each blameless failure, and gives up when the files have made no progress for the duration
+// patience. A failure for which waitsOut returns true starts that duration anew.
 func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut func(error) bool, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
 	ctx, stop := context.WithCancel(work)
 	defer stop()
 	var failed atomic.Bool
 	var movedAt atomic.Pointer[time.Time]
 	movedAt.Store(new(time.Now()))
-	furthest := map[string]int64{} // a repeat begins its files anew, which is no progress
+	// furthest has the most bytes that each file has reached. A repeat begins its files anew, and only bytes beyond these are
+	// progress.
+	furthest := map[string]int64{}
 	watched := TransferOptions{OnProgress: func(name string, done, total int64) {
-		if done > 0 || total == 0 { // a node announces a file even if its store hangs
+		// A report of 0 bytes is no movement, unless the file is empty, because a node announces a file even if its store hangs.
+		if done > 0 || total == 0 {
 			movedAt.Store(new(time.Now()))
 		}
 		if done > furthest[name] {
@@ -131,18 +134,22 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 		switch err := move(ctx, watched); {
 		case err == nil, work.Err() != nil:
 			return err
+		// The timer above has stopped the transfer.
 		case ctx.Err() != nil:
 			return blamelessError{last}
 		case waitsOut(err):
 			last, until = err, time.Now().Add(max(patience, leastPatience))
 			failed.Store(true)
+		// No node has been given a store, which a few more tries will not change.
 		case errcode.LacksStore(resultOf(err)):
 			return blamelessError{err}
+		// The failure is none of those that may pass by themselves, so it is not blameless.
 		case !errcode.HoldsUpFiles(resultOf(err)) && !survivable(err) && !platform.IsDiskFull(err):
 			return err
 		default:
 			last = err
 		}
+		// The first failure since the last progress starts the duration patience.
 		if !failed.Swap(true) {
 			n, until = 0, time.Now().Add(patience)
 		}
@@ -150,6 +157,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 		if pause <= 0 {
 			return blamelessError{last}
 		}
+		// A lease that has run out only by this client's clock may still be valid on the board.
 		leaseIsOver := l.Context().Err() != nil && !l.expiredLocally()
 		if leaseIsOver || l.loop.c.rest(ctx, pause) != nil {
 			return blamelessError{last}
@@ -162,8 +170,8 @@ type blamelessError struct{ error }
 
 func (e blamelessError) Unwrap() error { return e.error }
 
-// blameless tells whether an error says nothing against the item. A full board counts only if moveFiles has marked it,
-// because any write of the job can meet a full board.
+// blameless tells whether an error is no fault of the item. The error of a full board counts only if moveFiles has wrapped it in a
+// blamelessError, because any other write of the job can meet a full board too.
 func blameless(err error) bool {
 	if _, permanent := errors.AsType[permanentError](err); permanent || err == nil {
 		return false
@@ -178,10 +186,12 @@ func blameless(err error) bool {
 type fileOutage struct {
 	mu           sync.Mutex
 	since, until time.Time
-	wasted       time.Duration // by the attempts that it has ended
+	// wasted is the total time of the attempts that the outage has ended.
+	wasted time.Duration
 }
 
-// lasts tells whether the outage has already cost attempts leastPatience, and its latest item is still postponed.
+// lasts tells whether the outage is known to go on: attempts have wasted at least leastPatience on it, and the item that it
+// postponed last is still postponed.
 func (o *fileOutage) lasts() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -194,6 +204,7 @@ func (o *fileOutage) lasts() bool {
 func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	// A new outage begins if the last postponement ended more than a minute before this attempt began.
 	if begins = grantedAt.Sub(o.until) > time.Minute; begins {
 		o.since, o.wasted = grantedAt, 0
 	}
@@ -218,7 +229,8 @@ func (w *worker) postponeIfBlameless(lease *Lease, err error) error {
 	if platform.IsDiskFull(err) {
 		w.cache.Clear()
 	}
-	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) { // only a person can end this
+	// Only a person can make room on a full board, so a worker that is meant to end by itself stops instead of waiting.
+	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) {
 		return fmt.Errorf("%w: %w", ErrStopWork, err)
 	}
 	if w.opts.UntilEmpty && errcode.LacksStore(resultOf(err)) {

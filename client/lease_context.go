@@ -2,16 +2,18 @@ package client
 
 import "context"
 
-// Context is for the work: derived from the context the claim was made with, cancelled
-// with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over, and with ErrSuspended by a wait.
-// Test the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
-// The client notices a cancel or a forced release within 2 s, unless the loop is manual or attached.
+// Context returns the context for the work under this lease. It is derived from the context with which the claim was made. Its cause
+// is ErrLost when the lease is lost, ErrWorkEnded when the work is over, and ErrSuspended when a wait has suspended the job. Test
+// the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
+// If the item is cancelled or released by force, the client notices within 2 s, unless the loop is manual or attached.
 func (l *Lease) Context() context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
+	// The first call makes the context, and later calls return the same one.
 	case l.ctx != nil:
-	case l.cause != nil: // the lease ended before the work did
+	// The lease ended before the claim's context did, so the lease's cause must win.
+	case l.cause != nil:
 		l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(l.work))
 		l.cancel(l.cause)
 	default:

@@ -12,12 +12,12 @@ import (
 )
 
 // Add adds what one call has used, such as 0.02 to "usd", to a count of this attempt. It does not wait for the board, and any
-// goroutine may call it. The amount counts once, however the attempt ends. Inside a step, call it as soon as the cost is known:
-// the commit that stores the step, or that ends the attempt, carries what the board still lacks. Otherwise it is sent about
-// a second later, and is lost if the process is killed before that.
+// goroutine may call it. The amount counts once, however the attempt ends. Inside a step, call Add as soon as the cost is known: the
+// commit that stores the step, or that ends the attempt, carries the amounts that the board still lacks. Without such a commit, the
+// amount is sent about a second later, and is lost if the process is killed before that.
 //
-// A total that was added to never falls, even if [Lease.Progress] sets a lower one. The errors are those of Progress.
-// If a work function fails after ErrBadRequest from either, that counts as a crash.
+// Once Add has raised a total, that total never falls, even if [Lease.Progress] sets a lower one. The errors are those of Progress.
+// If a work function fails after Add or Progress has returned ErrBadRequest, the failure counts as a crash.
 func (l *Lease) Add(name string, amount float64) error {
 	if err := checkCount(name, amount); err != nil {
 		return l.refuseCount(err)
@@ -29,8 +29,8 @@ func (l *Lease) Add(name string, amount float64) error {
 	return refusalOfReport(log)
 }
 
-// Add is [Lease.Add] for an attached loop, whose lease another process renews. There it takes a commit of its own,
-// which it waits for, and needs feature level 6.
+// Add is [Lease.Add] for an attached loop, whose lease another process renews. In such a loop, Add makes a commit of its own and
+// waits for it, which needs feature level 6.
 func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, amount float64) error {
 	if held := l.Held(lease.GetKey(), lease.GetGeneration()); held != nil {
 		return held.Add(name, amount)
@@ -39,7 +39,8 @@ func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, am
 		return err
 	}
 	op := &boardpb.AddCounts{Key: lease.GetKey(), Generation: lease.GetGeneration(), Counts: []*boardpb.Count{{Name: name, Value: amount}}}
-	_, err := requireOK(l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})) // outside the loop, which may have ended
+	// The command is sent outside the loop, because the loop may have ended.
+	_, err := requireOK(l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}}))
 	return err
 }
 
@@ -54,7 +55,8 @@ func (l *Lease) hasRefusedCount() bool {
 	return log != nil && log.HasRefusedCount()
 }
 
-// shareRefusedCount applies a refusal to a whole batch, because the amount may have been the cost of all its items.
+// shareRefusedCount marks every lease of a batch as having a refused count if one of them has, because the refused amount may have
+// been the cost of all the items.
 func shareRefusedCount(batch []*Lease) {
 	if slices.ContainsFunc(batch, (*Lease).hasRefusedCount) {
 		for _, l := range batch {
@@ -84,9 +86,11 @@ func refusalOfReport(log *joblog.Log) error {
 	return nil
 }
 
-// unsentCounts returns the totals that a step's commit must carry. Call answered after that commit.
+// unsentCounts returns the totals of the attempt's counts that the board may not have yet. A step's commit must carry them. Call
+// answered after that commit.
 func (s jobStep) unsentCounts() (totals []*boardpb.Count, answered func()) {
-	if planted.Bug("M68") { // the bug: the cost waits for the next report
+	// Tests can switch on this deliberate bug, in which the cost waits for the next report.
+	if planted.Bug("M68") {
 		return nil, func() {}
 	}
 	if s.lease != nil && s.lease.log.Load() != nil {

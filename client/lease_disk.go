@@ -8,8 +8,8 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// otherDiskDelay postpones an item whose files this disk cannot hold. It applies only where the board cannot pass the item
-// to other workers instead: for a holder that is no worker, and below feature level 6.
+// otherDiskDelay is how long an item is postponed if this disk cannot hold the names of its files. It applies only where the board
+// cannot pass the item to other workers instead: if the lease's holder is no worker, and below feature level 6.
 const otherDiskDelay = time.Minute
 
 // otherDiskError says that this disk cannot hold the names of an item's files, as with Makefile and makefile on a Mac.
@@ -25,7 +25,8 @@ func (e otherDiskError) Error() string {
 
 func (e otherDiskError) Unwrap() error { return e.refusal }
 
-// forOtherDisks turns a refusal of such names into an otherDiskError, and returns any other error as it is.
+// forOtherDisks wraps err in an otherDiskError if it says that this disk cannot hold the names. It returns any other error as it is,
+// including one about an existing file that is in the way.
 func forOtherDisks(err error) error {
 	if cause, is := errors.AsType[*diskname.Error](err); is && !cause.InTheWay() {
 		return otherDiskError{err, cause}

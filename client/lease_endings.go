@@ -12,8 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Keepalives can be 10 s apart, which is too long for a cancelled job to go on. So while a board handle holds
-// leases, it reads their endings in between. A read takes no commit.
+// A keepalive's answer says which leases have ended. But keepalives can be 10 s apart, which is too long for a cancelled job to go
+// on. So while a Board holds leases, it also polls for ended leases between the keepalives. Such a read takes no commit.
 const (
 	endingsEvery = time.Second
 	// endingsAfter is the age below which a lease is not asked about, so that short jobs cost no read.
@@ -22,7 +22,8 @@ const (
 	endingsPatience = firstTry + time.Second
 )
 
-// pollEndings starts the handle's poller unless it runs. It ends when the handle holds no lease that the client renews.
+// pollEndings starts the goroutine that polls for ended leases, unless it runs already. The goroutine ends when b holds no lease
+// that the client renews.
 func (b *Board) pollEndings() {
 	b.mu.Lock()
 	running := b.polling
@@ -41,6 +42,7 @@ func (b *Board) pollEndings() {
 			if b.readEndings(loops) {
 				pause = endingsEvery - time.Since(began)
 			} else {
+				// The node is too old to know the query, so it is asked again only much later.
 				pause = askAgainAfter
 			}
 		}
@@ -53,7 +55,8 @@ func (b *Board) loopsToPoll() (loops []string, goOn bool) {
 	defer b.mu.Unlock()
 	old, now := map[string]bool{}, time.Now()
 	for _, lease := range b.leases {
-		if lease.loop.manual { // the client sends nothing for it unasked
+		// For a manual loop, the client sends only what the caller asks for.
+		if lease.loop.manual {
 			continue
 		}
 		if goOn = true; now.Sub(lease.grantedAt) >= endingsAfter {

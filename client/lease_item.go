@@ -10,11 +10,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON,
-// so decode it with json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has
-// replaced that. Input then reads the posted version, and returns ErrCompacted if the board dropped it while it
-// was below feature level 3. For an item that was posted below feature level 2, the board does not know that version,
-// and Input is Value.
+// Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON, so decode it with
+// json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has replaced the item's value. Input then reads
+// the posted version from the key's history. Below feature level 3, a board may drop that version, and Input then returns
+// ErrCompacted. If the item was posted below feature level 2, the board does not know which version was posted, and Input returns
+// the same as Value.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 	return l.loop.b.InputOf(ctx, l.claimed)
 }
@@ -22,6 +22,7 @@ func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 // InputOf is Lease.Input for a caller that has only the Result that granted one key.
 func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, error) {
 	version := grant.GetPostedVersion()
+	// PostedVersion is 0 if the current version is the input, or if the board knows no other.
 	if version == 0 {
 		if !grant.GetValueGone() {
 			return grant.GetValue(), nil
@@ -78,7 +79,8 @@ func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
 	return res, err
 }
 
-// RetryAfterAttempts is [Lease.RetryAfter] for a caller that has only the number of an item's attempts.
+// RetryAfterAttempts is [Lease.RetryAfter] for a caller that has only the number of an item's attempts. The delay doubles with each
+// attempt, up to a limit.
 func RetryAfterAttempts(attempts uint32) time.Duration {
 	failed := min(max(attempts, 1)-1, 16)
 	return min(firstRetry<<failed, longestRetry)

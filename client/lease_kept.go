@@ -22,15 +22,16 @@ type KeepOptions struct {
 	Kind string
 }
 
-// UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns done with the files below dir as its
-// Attachments. If they cannot be stored, it moves dir and done to a private folder below TMPDIR, where [Lease.UploadKept]
-// finds them for 7 days. The error and the attempt's progress then say where they are.
+// UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns the argument done, with the files below dir as
+// its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where
+// [Lease.UploadKept] finds them for 7 days. This moves dir. The error and the attempt's progress then say where the files are.
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
 	if done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, kept.Sweep); err == nil || errors.Is(err, ErrItemCancelled) {
 		return done, err
 	}
+	// Sweep removes old kept outputs, and reports whether their folder is still full.
 	if w := l.loop.worker; kept.Sweep() && w != nil {
 		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
 	}
@@ -43,11 +44,11 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 	return done, l.reportKeptOutput(place, err)
 }
 
-// UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
-// and if found is true, return done and err in place of doing it. It finds nothing if the item's input, note or
+// UploadKept stores the output that [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work. If
+// found is true, skip the work and return the results done and err. UploadKept finds nothing if the item's input, note or
 // prerequisites have changed since, or if the cluster still cannot take such files.
-// If it finds nothing under [Lease.FinishOnly], found is true too, and err postpones the item, or parks it again
-// if its files are still refused.
+// Under [Lease.FinishOnly], the work must not run, so found is always true. If there is no output to use, err postpones the item. If
+// the output's files are still refused, err parks the item again.
 func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
 	done, found, err = l.uploadKept(ctx, opts)
 	if !found && l.FinishOnly() {
@@ -56,12 +57,13 @@ func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	return done, found, err
 }
 
-// FinishOnly tells that the item was granted past a budget so that its finished work is stored, and that its job must
-// not run. Only a worker with WorkOptions.FinishesKept gets such a lease.
+// FinishOnly tells whether the item was granted although a budget is used up, only so that its kept output can be stored. Its job
+// must not run. Only a worker with WorkOptions.FinishesKept gets such a lease.
 func (l *Lease) FinishOnly() bool { return l.claimed.GetFinishOnly() }
 
 func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
-	if len(l.previous) == 0 || l.version == 0 { // under a key that serves as a lock, each holder does something else
+	// A first attempt has no earlier output. A key without a value serves as a lock, under which each holder does something else.
+	if len(l.previous) == 0 || l.version == 0 {
 		return done, false, nil
 	}
 	place := l.keptAt(opts)
@@ -70,8 +72,10 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		return done, false, nil
 	}
 	out.Generation = l.Generation()
-	// An item lists only its last few attempts. With the old generation, continues would fail after a long outage.
+	// Record this attempt's generation with the output. An item lists only its last few attempts, so after a long outage the method
+	// continues would no longer find the old generation.
 	_ = place.Write(out)
+	// If the check fails for a passing reason, the output stays kept for a later attempt.
 	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
 		return done, true, l.reportKeptOutput(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
 	} else if changed || err != nil { // what cannot be checked may have changed
@@ -81,9 +85,11 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	switch {
 	case err == nil:
 		l.logCause(errors.New("the job did not run again, because this machine had kept the output of an earlier attempt"))
-		_ = place.Remove() // a sweep tries again
+		// If Remove fails, a later sweep removes the output.
+		_ = place.Remove()
 		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
-	case l.FinishOnly() && isPermanent(err): // the job cannot run in its place, so the item is parked again
+	// The files are refused for good, but the job may not run again either. The error below parks the item again.
+	case l.FinishOnly() && isPermanent(err):
 	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return done, false, nil
@@ -113,8 +119,8 @@ func (l *Lease) taskHash() string {
 	return kept.Hash(parts...)
 }
 
-// continues tells whether the item lists the attempt of this generation, and has not been completed, cancelled or
-// released by force since.
+// continues tells whether this attempt continues the work of the attempt with the given generation. It does if the item still lists
+// that attempt, and has not been completed, cancelled or released by force since.
 func (l *Lease) continues(generation uint64) bool {
 	for _, p := range l.previous {
 		switch p.EndedBy {
@@ -128,7 +134,8 @@ func (l *Lease) continues(generation uint64) bool {
 	return false
 }
 
-// prerequisitesChanged tells whether an output is outdated by changes that a grant does not show.
+// prerequisitesChanged tells whether a kept output is outdated by changes that a grant does not show. That is so if the item now
+// waits for other patterns, or if an item that it waits for has ended since the output's attempt began.
 func (l *Lease) prerequisitesChanged(ctx context.Context, out kept.Output) (bool, error) {
 	item, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
 	patterns := item.GetLease().GetAfter()
@@ -136,7 +143,8 @@ func (l *Lease) prerequisitesChanged(ctx context.Context, out kept.Output) (bool
 		return true, err
 	}
 	for _, need := range l.Needs() {
-		if need.ResultRef == "" { // only its time tells that it was done again
+		// This prerequisite has no reference to a result, so only the time of its end tells whether it was done again.
+		if need.ResultRef == "" {
 			patterns = append(patterns, need.Key)
 		}
 	}

@@ -13,7 +13,8 @@ import (
 // waits for the board, which gets the last 32 KiB about once a second and when the attempt ends. The client masks its
 // token, and the values of environment variables that are named like keys, tokens, secrets or passwords.
 //
-// In WorkBatch, what the first lease gets is the log of the whole batch. Below feature level 4 the board keeps no log.
+// In WorkBatch, what is written to the first lease's log is the log of the whole batch. Below feature level 4 the board keeps no
+// log.
 func (l *Lease) Stderr() io.Writer { return logWriter{l, false} }
 
 // Stdout is Stderr for the other stream of the log. See also Done.FromStdout.
@@ -41,9 +42,9 @@ func (w logWriter) Log() *joblog.Log { return w.lease.batchLog() }
 
 func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.worker.opts.NoLogs }
 
-// Progress says how far the attempt is, without waiting for the board. The text is masked and cut to 512 bytes, and an
-// empty one leaves the last in place. Counts are totals of this attempt, so a repeat adds nothing; for costs, use [Lease.Add].
-// They are sent until the board has them, however the attempt ends. In a batch, each lease has its own.
+// Progress says how far the attempt is, without waiting for the board. Secrets in the text are masked, and it is cut to 512 bytes.
+// An empty text leaves the previous one in place. Counts are totals of this attempt, so a repeat adds nothing; for costs, use
+// [Lease.Add]. The counts are sent until the board has them, however the attempt ends. In a batch, each lease has its own counts.
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
 // report, if any. Below feature level 4 the board keeps no progress, which is no error.
@@ -55,6 +56,7 @@ func (l *Lease) Progress(text string, counts map[string]float64) error {
 	}
 	log := l.batchLog()
 	for name, n := range counts {
+		// Doubt returns a warning if n looks like the cost of one call and not like a total.
 		if doubt := log.Doubt(name, n, l.stepsInPlay.Load() > 0); doubt != "" {
 			l.warn(fmt.Sprintf("%s; to add the cost of one call, use Lease.Add(%q, amount)", doubt, name))
 		}
@@ -77,7 +79,8 @@ func (l *Lease) openLog() *joblog.Log {
 	return l.log.Load()
 }
 
-// batchLog is openLog for what the job itself says, which concerns the rest of its batch too.
+// batchLog is openLog for what the job itself writes. If the lease is the first of a batch, that concerns the whole batch, so the
+// first call shares the log with the other leases.
 func (l *Lease) batchLog() *joblog.Log {
 	log := l.openLog()
 	if rest := l.restOfBatch.Load(); rest != nil && l.restOfBatch.CompareAndSwap(rest, nil) {

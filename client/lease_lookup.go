@@ -21,7 +21,7 @@ func (l *Loop) Generation(ctx context.Context, key string) (generation uint64, h
 		}
 		return 0, false, err
 	}
-	// The key sorts before all that it is a prefix of, so the first page has it.
+	// The pattern may also match longer keys, but the key itself sorts before them, so one row is enough.
 	answer, _, err := l.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{
 		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE,
 		boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE}}, ReadOptions{})
@@ -40,10 +40,10 @@ func (l *Loop) Generation(ctx context.Context, key string) (generation uint64, h
 	return 0, false, nil
 }
 
-// EndedElsewhere asks the board whether another process has completed, failed, suspended or released the item under this
-// lease, as a command can that was given the lease's loop and generation. If so, the lease's Context ends, and
-// [Board.Work] and [Lease.Finish] send nothing more for it and report the same Attempt, whatever the work returned.
-// It returns false if the lease lives, if it was lost, or if the board does not answer within a few seconds.
+// EndedElsewhere asks the board whether another process has completed, failed, suspended or released the item under this lease. A
+// program can do that if it was given the lease's loop and generation. If so, the lease's Context ends. [Board.Work] and
+// [Lease.Finish] then send nothing more for the lease, and report the same Attempt as this call, whatever the work returned.
+// EndedElsewhere returns false if the lease lives, if it was lost, or if the board does not answer within a few seconds.
 func (l *Lease) EndedElsewhere(ctx context.Context) (Attempt, bool) {
 	if ended := l.elsewhere.Load(); ended != nil {
 		return *ended, true

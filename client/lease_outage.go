@@ -15,10 +15,10 @@ func (l *Lease) expiredLocally() bool {
 	return e.OwnClock && e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED
 }
 
-// FinishContext is a context for handing in finished work, with writes that the board refuses once the lease is over.
-// It ends with ctx, and when the lease is lost. But if the lease has only run out because no node answered, it goes on,
-// even if ctx is the lease's own context. The client then renews the lease until the board refuses, or until the
-// worker stops while the cluster is still down.
+// FinishContext returns a context for handing in finished work, with writes that the board refuses once the lease is over. The
+// context ends with ctx, and when the lease is lost. But it does not end if the lease has only run out because no node answered,
+// even if ctx is the lease's own context. The client then renews the lease until the board refuses, or until the worker stops while
+// the cluster is still down.
 func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	detached, release := context.WithoutCancel(ctx), func() {}
 	if deadline, has := ctx.Deadline(); has {
@@ -26,6 +26,7 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 	}
 	finishing, stop := context.WithCancelCause(detached)
 	unhook := context.AfterFunc(ctx, func() {
+		// Pass on the end of ctx, unless its cause is that the lease has run out only by this client's clock.
 		if cause := context.Cause(ctx); !errors.Is(cause, ErrLost) || !l.expiredLocally() {
 			stop(cause)
 		}
@@ -59,7 +60,8 @@ func (l *Lease) renewExpiredLocally(ctx context.Context) error {
 	return lossError(l.Ended().Cause)
 }
 
-// lossIn returns the loss of the lease that a renewal's error shows. It is nil if the renewal was accepted, or a later one may be.
+// lossIn looks at the error of a renewal, and returns an error of loss if it shows that the lease is gone. It returns nil if the
+// renewal was accepted, or if a later renewal may be.
 func lossIn(err error) error {
 	if _, over := overBy(err); over || err != nil && !survivable(err) {
 		return lossError(resultOf(err).GetYourLease().GetCause())

@@ -14,12 +14,13 @@ import (
 // leastPatience is how long even the output of a short job waits for the store.
 const leastPatience = 10 * time.Second
 
-// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store is down, or
-// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless other attempts have just waited in vain.
-// Under [Board.Work] it waits for as long as the cluster is down, and without UntilEmpty also until the cluster has a store.
+// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store is down, or the board
+// has no room, it tries again for as long as the attempt had run before. It tries for at least 10 s, unless other attempts have just
+// waited in vain. Under [Board.Work] it waits for as long as the cluster is down. Without UntilEmpty, it also waits until the
+// cluster has a store.
 //
-// Its error postpones the item, as that of [Lease.Download] does. It is Permanent if the cluster cannot take such files,
-// because the job would then run again and again in vain. Use [Lease.UploadResult] so that the work outlasts both.
+// Its error postpones the item, as that of [Lease.Download] does. The error is Permanent if the cluster cannot take such files,
+// because the job would then run again and again in vain. With [Lease.UploadResult], the finished work survives in both cases.
 func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
 	return l.uploadOutputs(ctx, dir, opts, func() bool { return false })
 }
@@ -44,7 +45,9 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 		})
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
-		} else if l.expiredLocally() { // after a refused completion, the files would be gone
+			// The lease has run out by this client's clock, so ask the board whether it still holds. The caller must learn of a loss
+			// now, while it can keep the files. After a refused completion, they would be gone.
+		} else if l.expiredLocally() {
 			err = lossIn(l.renewAlone(ctx))
 		}
 	}
@@ -67,11 +70,15 @@ type outputWait struct {
 func (o *outputWait) goesOn(err error) (waits bool) {
 	w, refused := o.lease.loop.worker, resultOf(err)
 	switch {
+	// Without a worker, or with one that is stopping, there is no next job to hold back.
 	case w == nil || w.claiming.Err() != nil:
-	case o.clusterDown, errcode.HasWrongStore(refused): // even with UntilEmpty, which must outlast a move of the store
+	// The cluster is down, or has the wrong store. Even a worker with UntilEmpty waits, because it must survive a move of the store.
+	case o.clusterDown, errcode.HasWrongStore(refused):
 		waits = true
 	case errcode.LacksStore(refused):
 		waits = !w.opts.UntilEmpty
+	// The store is down or the board is full. The job waits only if this machine cannot keep its output. With UntilEmpty, it waits
+	// only for the store.
 	case errcode.HoldsUpFiles(refused):
 		waits = (!w.opts.UntilEmpty || errors.Is(err, ErrStoreUnavailable)) && o.cannotKeep()
 	}

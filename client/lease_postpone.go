@@ -48,15 +48,16 @@ func RetryAfter(d time.Duration, cause error) error {
 	return retryAfterError{min(max(d, time.Millisecond), MaxRetryAfter), inner.pause, cause}
 }
 
-// PauseWorker is RetryAfter for trouble of this worker, such as a spent quota. Other workers can take the item at once,
-// and no slot of this one gets an item for d, or for a second if d is not above 0. To delay the item too, pass an error of
-// RetryAfter as the cause. Outside a worker, and below feature level 5, the item is postponed for d instead.
+// PauseWorker is RetryAfter for trouble of this worker, such as a spent quota. Other workers can take the item at once. This worker
+// gets no item for d, or for a second if d is not above 0. To delay the item too, pass an error of RetryAfter as the cause. Outside
+// a worker, and below feature level 5, the item is postponed for d instead.
 func PauseWorker(d time.Duration, cause error) error {
 	inner, _ := errors.AsType[retryAfterError](cause)
 	return retryAfterError{inner.delay, min(cmp.Or(max(d, 0), time.Second), MaxRetryAfter), cause}
 }
 
-// ParseRetryAfter reads HTTP's header Retry-After, which has seconds or a date. It returns otherwise if the header is missing or malformed.
+// ParseRetryAfter reads HTTP's header Retry-After, which has seconds or a date. If the header is missing or malformed, it returns
+// the duration given as otherwise.
 func ParseRetryAfter(header string, otherwise time.Duration) time.Duration {
 	if d, err := units.ParseDelay(header); err == nil {
 		return d
@@ -66,11 +67,12 @@ func ParseRetryAfter(header string, otherwise time.Duration) time.Duration {
 
 // retryAfterError is the error of RetryAfter and PauseWorker.
 type retryAfterError struct {
-	delay, pause time.Duration // of the item, and of its worker
+	// delay is how long the item is postponed, and pause is how long the worker takes no items.
+	delay, pause time.Duration
 	cause        error
 }
 
-// request words what this error itself asks for, and not what its cause does.
+// request describes the pause or delay that this error itself asks for. It leaves out what the error took over from its cause.
 func (e retryAfterError) request() string {
 	if inner, _ := errors.AsType[retryAfterError](e.cause); e.pause != inner.pause {
 		return leaseinfo.WorkerRests + e.pause.String()
@@ -82,7 +84,8 @@ func (e retryAfterError) Error() string {
 	if e.cause == nil {
 		return e.request()
 	}
-	if _, is := errors.AsType[otherDiskError](e.cause); is { // the board usually has no need of the delay
+	// The delay is not mentioned, because the board usually passes such an item to another worker instead.
+	if _, is := errors.AsType[otherDiskError](e.cause); is {
 		return e.cause.Error()
 	}
 	return fmt.Sprintf("%v; %s", e.cause, e.request())

@@ -18,7 +18,7 @@ type lateAnswers struct {
 	open   concurrent.Set // the routes on which a try is open
 }
 
-// route is one of the two connections to a node.
+// route is one of the two connections to a node: the ordinary one, or the express one that bypasses large values.
 type route struct {
 	to      *endpoint
 	express bool
@@ -26,9 +26,9 @@ type route struct {
 
 var errAnsweredLate = errors.New("an earlier try was answered")
 
-// renew sends a keepalive or a heartbeat, and passes every answer to accept. Tries are short, so
-// that a dead node costs little of a lease. But a slow node does renew, so an answer that is late by less
-// than useful is still accepted, even after renew has returned. It counts from the time when its try was sent.
+// renew sends a keepalive or a heartbeat, and passes every answer to accept. Tries are short, so that a dead node costs little of a
+// lease's time. But a slow node does renew the lease, so a late answer is still accepted, even after renew has returned. The
+// parameter useful says how late it may be. Such a renewal counts from the time when its try was sent.
 //
 // The command has no idempotency key or sequence number. It can run twice without harm, and it must not wait behind
 // the other commands of its loop.
@@ -88,7 +88,7 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 			}
 		}
 	}
-	// A second copy would only queue behind the first, and make a slow link slower.
+	// Start a try only if none is open on this route. A second copy would only queue behind the first, and make a slow link slower.
 	if req.late.open.Add(via) && !e.c.start(listen) {
 		return answer{}, notDone, ErrClosed
 	}
@@ -99,15 +99,16 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 		return answer{}, unknown, ctx.Err()
 	case <-time.After(d):
 		heard := min(e.meter.Quiet(), e.express.meter.Quiet()) < d
-		if !heard || !link.Progressing(d, true) { // else another node is behind the same slow link
+		// Blame the node only if it is silent or no data moves. Otherwise the link is slow, and another node would be no faster.
+		if !heard || !link.Progressing(d, true) {
 			e.c.routes.failed(e, failedSilent, errSilent, nil)
 		}
 		return answer{}, unknown, errTryOver
 	}
 }
 
-// renewAll sends one keepalive and, beside it, a heartbeat for each lease that it does not cover. It
-// tells whether all of them were accepted.
+// renewAll sends one keepalive for the loops in part. In parallel, it sends a heartbeat for each lease that the keepalive does not
+// cover. It returns false if the keepalive failed, or if a heartbeat found the cluster unavailable.
 func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Duration) bool {
 	results, heartbeats := make(chan error), 0
 	for _, r := range part {
@@ -131,9 +132,9 @@ func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Durati
 	return ok
 }
 
-// needsHeartbeat tells whether a lease needs a renewal of its own now. It does if it may have ended unnoticed. It also does if
-// a keepalive with this floor does not cover it, as when it is newer or was claimed again after being let go, and a sixth
-// of its duration has passed.
+// needsHeartbeat tells whether a lease needs a renewal of its own now. It does if it may have ended unnoticed. It also does if the
+// keepalive does not cover it and a sixth of its duration has passed. A keepalive covers only the leases that were granted to
+// commands whose sequence number is below floor, and none that was claimed again after being let go.
 func (l *Lease) needsHeartbeat(floor uint64) bool {
 	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.Duration()*5/6
 }

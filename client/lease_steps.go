@@ -25,9 +25,10 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // that returns in one commit. The result is JSON, and an empty one stands for null. An error of fn stores nothing.
 // That commit also carries what fn has given to [Lease.Add], so a stored step never lacks its cost.
 //
-// Give each step its own name. Calls of one name that overlap all run their own fn, and none is stored. A call after one that has
-// returned gets that result and a warning, or parks the item under WorkOptions.Strict. If the function of Work fails, its running
-// steps have a minute to finish, and no new one begins. So do not cancel ctx when another step fails, as errgroup.WithContext does.
+// Give each step its own name. If calls with the same name overlap, each runs its own fn, and no result is stored. If an attempt
+// uses a name again after a call has returned, it gets the first result and a warning. Under WorkOptions.Strict, the item is parked
+// instead. If the function of Work fails, its running steps have a minute to finish, and no new one begins. So do not cancel ctx
+// when another step fails, as errgroup.WithContext does.
 //
 // While the lease may live, Step waits for a cluster that is down or full. Its error is [Permanent] if the result is too large
 // or no JSON. Below feature level 5 it does not run fn, and its error stops the worker.
@@ -50,6 +51,8 @@ func (l *Loop) jobStep(ctx context.Context, ref *boardpb.LeaseRef, name string) 
 		return held.jobStep(name)
 	}
 	gate := &l.stepLedger(ref).Gate
+	// If this process is a job of raftboard work, all loops of the client share one gate for the job's item. The gate keeps steps
+	// and waits from overlapping.
 	if l.isInherited() && ref.GetKey() == os.Getenv("RAFTBOARD_KEY") {
 		gate = &l.c.inheritedGate
 	}
@@ -87,11 +90,12 @@ func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 	if err != nil || source == unstored || !call.Shared() {
 		return result, err
 	}
-	// Another call of the name has begun at the last moment.
+	// Another call with the same name began at the last moment, so the stored result must not be used. If this call has just stored
+	// it, it is removed again, because it may have arrived after the other call had cleared the name.
 	if source == storedBefore {
 		return s.compute(ctx, fn)
 	}
-	return result, s.forget(ctx) // the value may have arrived after that call had removed the name
+	return result, s.forget(ctx)
 }
 
 // stepSource says whether the board has a call's result, and since when.
@@ -110,8 +114,10 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 	switch {
 	case err != nil:
 		return nil, unstored, err
+	// Nothing is stored, so fn runs below.
 	case stored == nil:
 	case call.Shared():
+		// Another call with the same name overlaps this one. The stored result is removed, and fn runs below.
 		if err := s.forget(ctx); err != nil {
 			return nil, unstored, err
 		}
@@ -154,7 +160,8 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 
 // reuse returns a stored result. It warns of a result that this very attempt has stored, because the name is then used twice.
 func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.Use) ([]byte, error) {
-	if use == steps.First && stored.Generation == s.ref.GetGeneration() { // a process with another ledger has stored it
+	// The name is new to this process, but was stored under this lease. So another process of the same attempt has used it.
+	if use == steps.First && stored.Generation == s.ref.GetGeneration() {
 		use = steps.Repeat
 	}
 	if use == steps.First || use == steps.Retry {
@@ -176,6 +183,8 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 		defer s.lease.posts.EnterStep(s.name)()
 	}
 	result, err := fn(posts.InStep(ctx, s.name))
+	// A ValueError says that JSON cannot keep the step's value. If an encoding comes with it all the same, only a strict worker
+	// refuses that.
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
 	case isUnfit && s.Strict:
@@ -207,7 +216,9 @@ func (s jobStep) cancelledByJob(ctx context.Context) bool {
 
 // send commits a change of the item's steps.
 func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
-	if s.cancelledByJob(ctx) { // another step has failed, but this one is paid for
+	// The job has cancelled ctx, usually because another step failed. This step's work is paid for, so it still gets time to be
+	// stored.
+	if s.cancelledByJob(ctx) {
 		patient, cancel := context.WithTimeout(s.loop.worker.working, steps.Grace)
 		defer cancel()
 		ctx = patient
@@ -217,7 +228,8 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 		defer stop()
 		ctx = finishing
 	}
-	parting, release := outlast(WithIdempotencyKey(ctx, ""), partingTime) // a job that is told to stop still hands in what it has paid for
+	// parting ends a little later than ctx, so a job that is told to stop still stores the work that it has paid for.
+	parting, release := outlast(WithIdempotencyKey(ctx, ""), partingTime)
 	defer release()
 	op.Key, op.Generation = s.ref.GetKey(), s.ref.GetGeneration()
 	return s.insist(ctx, func() error {
@@ -242,6 +254,7 @@ func (s jobStep) insist(ctx context.Context, call func() error) error {
 			}
 			return err
 		}
+		// A full board is worth waiting for, except in a worker that has UntilEmpty or is stopping.
 		waitsForRoom := w == nil || !w.opts.UntilEmpty && w.claiming.Err() == nil
 		if mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && waitsForRoom; !mayPass {
 			return err

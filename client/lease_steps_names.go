@@ -22,7 +22,8 @@ func (l *Lease) stepLedger() *steps.Memory {
 	return l.steps.Load()
 }
 
-// stepFault is the reason for which a strict worker must park the item, or the suspension of the job, or nil.
+// stepFault returns the error that overrides what the job returns, or nil. It is the reason for which a strict worker must park the
+// item, or it says that a wait has suspended the job.
 func (l *Lease) stepFault() error {
 	if ledger := l.steps.Load(); ledger != nil {
 		return ledger.Fault()
@@ -70,7 +71,8 @@ func (l *Loop) stepLedger(ref *boardpb.LeaseRef) *steps.Memory {
 	return l.stepLedgers[id]
 }
 
-// repeat deals with a name that has already returned in this attempt. Without an error, the call gets the stored value.
+// repeat handles a step whose name an earlier, finished call of this attempt has used. If it returns nil, the step returns the
+// stored value.
 func (s jobStep) repeat(ctx context.Context, use steps.Use) error {
 	if s.Strict {
 		return s.park(ctx, steps.RefuseRepeat(s.name))
@@ -79,7 +81,8 @@ func (s jobStep) repeat(ctx context.Context, use steps.Use) error {
 		return nil
 	}
 	s.Warn(steps.Repeated(s.name))
-	if s.lease != nil && s.lease.repeatTold.Load() { // the board keeps only the first name
+	// The board keeps only the first repeated name, so one report is enough.
+	if s.lease != nil && s.lease.repeatTold.Load() {
 		return nil
 	}
 	err := s.send(ctx, &boardpb.StoreSteps{Repeated: s.name})
@@ -105,7 +108,8 @@ func (s jobStep) park(ctx context.Context, cause error) error {
 	}))
 }
 
-// forget removes the stored result of a name whose calls have overlapped. In a later attempt, each would take it for its own.
+// forget removes the stored result of a name whose calls have overlapped. Otherwise, in a later attempt, each of these calls would
+// take that result for its own.
 func (s jobStep) forget(ctx context.Context) error {
 	if err := s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name}}}); err != nil {
 		return fmt.Errorf("the step %q shares its name, and its stored result could not be removed: %w", s.name, err)

@@ -13,14 +13,15 @@ import (
 // A step usually begins with a read, which looks for its stored result and checks the lease. This file tells when that
 // read can be left out: the item came without steps, only this process stores any, and the board has just confirmed the lease.
 
-// confirmedFor is how long a grant or a stored step stands in for a read that shows that the lease holds.
+// confirmedFor is how long after a grant or a stored step the client trusts that the lease holds, without a read.
 const confirmedFor = 100 * time.Millisecond
 
-// isKnownNew tells that a read would neither find the step nor refuse it.
+// isKnownNew tells whether the read can be left out, because the board would neither find the step nor refuse the read.
 func (s jobStep) isKnownNew(use steps.Use) bool {
 	if s.lease == nil || use != steps.First || !isStepName(s.name) {
 		return false
 	}
+	// handedOut means that the loop's ID was given out, so another process could store steps under it.
 	storesAlone := s.loop.worker != nil && !s.loop.handedOut.Load()
 	return storesAlone && s.lease.claimed.GetNoSteps() && s.lease.isJustConfirmed()
 }

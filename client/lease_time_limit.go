@@ -18,8 +18,8 @@ func timeLimitOf(cmd *boardpb.Command) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// limitOf is when a grant is over its time limit, or zero if it has none. It counts from before the
-// answered try was sent, so the work is told to stop before the board gives the item to another.
+// limitOf returns when a grant reaches its time limit, or zero if it has none. It counts from sentAt, when the claim was sent, so
+// the work is told to stop before the board gives the item to another worker.
 func limitOf(grant *boardpb.Result, sentAt time.Time) time.Time {
 	if grant.TimeLimitInMs == 0 {
 		return time.Time{}
@@ -27,7 +27,7 @@ func limitOf(grant *boardpb.Result, sentAt time.Time) time.Time {
 	return sentAt.Add(time.Duration(grant.TimeLimitInMs) * time.Millisecond)
 }
 
-// timeToEnd is timeLeft, unless the grant's time limit comes first.
+// timeToEnd is the time until a grant expires or reaches its time limit, whichever comes first.
 func timeToEnd(grant *boardpb.Result) time.Duration {
 	return min(timeLeft(grant), cmp.Or(time.Duration(grant.TimeLimitInMs)*time.Millisecond, math.MaxInt64))
 }
@@ -47,6 +47,7 @@ func (l *Lease) untilLimit() time.Duration {
 	if l.limit.IsZero() {
 		return math.MaxInt64
 	}
+	// sleptSince corrects for time in which the machine was suspended, which Go's monotonic clock may not count.
 	return time.Until(l.limit) - l.loop.c.sleptSince(l.limit)
 }
 

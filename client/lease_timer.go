@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// The client checks each lease's deadline with a timer. Most leases end within wakeCheck of their grant, and a timer for
-// each would be a good part of what an item costs. So new leases share one timer of their Board, and only those that
-// outlive it get their own.
+// The client checks each lease's deadline with a timer. Most leases end less than wakeCheck after their grant, and a timer for each
+// would be a good part of what an item costs. So new leases share one timer of their Board, and only those that outlive it get their
+// own.
 
-// setTimer has expire run after d. Called with l.mu held.
+// setTimer sets the lease's own timer to call l.expire after d. Called with l.mu held.
 func (l *Lease) setTimer(d time.Duration) {
 	if l.timer == nil {
 		l.timer = time.AfterFunc(d, l.expire)
@@ -27,7 +27,7 @@ func (l *Lease) schedule() {
 	}
 }
 
-// checkSoon has every lease of the board checked within wakeCheck. Called with b.mu held.
+// checkSoon starts the Board's shared timer, so that every lease is checked after wakeCheck at the latest. Called with b.mu held.
 func (b *Board) checkSoon() {
 	if !b.checking {
 		b.checking = true

@@ -32,13 +32,14 @@ type WaitOptions struct {
 }
 
 // WaitFor returns the results of other items, given as keys or patterns. If some have not ended, it gives this item back without
-// using an attempt, ends the lease's context, and returns [ErrSuspended]. Once they have, any worker runs the job from the top,
-// and the call with this name returns. Its answer is the same in every later attempt. Put the work before it into steps,
-// and post the items with the option Child, so that retention spares them.
+// using an attempt, ends the lease's context, and returns [ErrSuspended]. Once they have ended, any worker runs the job from the
+// top, and the call with this name returns the results. Its answer is the same in every later attempt. Put the work that comes
+// before the wait into steps, so that it is not repeated. Post the awaited items with the option Child, so that retention does not
+// remove them.
 //
 // If a result is lacking, the error is [ErrWaitFailed], and Waited says what there is. Running steps and posts finish first.
-// A wait is refused with a [Permanent] error inside a step, in a batch, after [Lease.UploadDir], under a name that this
-// attempt has waited at, and if the item would wait for itself. Below feature level 6, its error stops the worker.
+// A wait is refused with a [Permanent] error inside a step, in a batch, after [Lease.UploadDir], if this attempt has already used
+// its name for a wait, and if the item would wait for itself. Below feature level 6, its error stops the worker.
 func (l *Lease) WaitFor(ctx context.Context, name string, items []string, opts WaitOptions) (*Waited, error) {
 	return jobWait{l.jobStep(name)}.forItems(ctx, items, opts)
 }
@@ -78,7 +79,7 @@ func (w jobWait) sleep(ctx context.Context, d time.Duration) error {
 	return w.await(ctx, &boardpb.WaitFor{Sleep: true, TimeoutMs: new(wholeMillis(max(d, 0)))}, func() error { return nil })
 }
 
-// await suspends the job, or calls whenOver.
+// await sends the wait to the board. If the wait is over, it calls whenOver. Otherwise it suspends the job.
 func (w jobWait) await(ctx context.Context, op *boardpb.WaitFor, whenOver func() error) (err error) {
 	defer func() {
 		if errors.Is(err, steps.ErrFinal) {
@@ -88,13 +89,15 @@ func (w jobWait) await(ctx context.Context, op *boardpb.WaitFor, whenOver func()
 	if step := w.enclosingStep(ctx); step != "" {
 		return steps.WaitInStep(w.name, step)
 	}
+	// Shutting the gate keeps new steps from starting, and waits for those that run. The user is warned if that takes long.
 	slow := time.AfterFunc(steps.Grace, func() { w.Warn(steps.WaitHeldUp(w.name)) })
 	err = w.gate.Shut(ctx, w.name, op.Sleep)
 	if slow.Stop(); err != nil {
 		return err
 	}
 	defer func() { w.gate.Open(w.name, err == nil || errors.Is(err, ErrWaitFailed)) }()
-	if err := w.check(ctx); err != nil { // only now, because a running step may still have made files
+	// The check comes after the gate is shut, because a step that was still running may have made files.
+	if err := w.check(ctx); err != nil {
 		return err
 	}
 	switch suspended, err := w.ask(ctx, op); {
@@ -117,7 +120,9 @@ func (w jobWait) enclosingStep(ctx context.Context) string {
 func (w jobWait) check(ctx context.Context) error {
 	switch {
 	case w.lease == nil:
-		if _, checked := steps.AttemptIn(ctx); w.loop.isInherited() && !checked { // the command line checks by itself
+		// This process is a job of raftboard work. If ctx carries an attempt, the caller is the command line, which checks by
+		// itself.
+		if _, checked := steps.AttemptIn(ctx); w.loop.isInherited() && !checked {
 			return steps.CheckInheritedWait(w.name)
 		}
 		return nil
@@ -135,7 +140,8 @@ func (l *Loop) isInherited() bool { return l.id == os.Getenv("RAFTBOARD_LOOP") }
 // ask sends the wait to the board, which either suspends the job or answers that the wait is over.
 func (w jobWait) ask(ctx context.Context, op *boardpb.WaitFor) (suspended bool, err error) {
 	op.Key, op.Generation, op.Name = w.ref.GetKey(), w.ref.GetGeneration(), w.name
-	// A renewal may find the lease gone, and end ctx, before the answer says why.
+	// Suspending the job ends its lease. A renewal may notice that and end ctx before the answer arrives, so the command gets a
+	// context that ends a little later than ctx.
 	parting, release := outlast(WithIdempotencyKey(ctx, ""), partingTime)
 	defer release()
 	err = w.insist(ctx, func() error {
@@ -160,7 +166,8 @@ func (w jobWait) suspend(ctx context.Context) error {
 		w.gate.End(cause)
 		return cause
 	}
-	l.elsewhere.Store(new(l.waitingAt(w.name))) // before any goroutine of the job can return
+	// Record the outcome first, before any goroutine of the job can return.
+	l.elsewhere.Store(new(l.waitingAt(w.name)))
 	l.stepLedger().SetFault(cause)
 	w.gate.End(cause)
 	if l.leave(leaseClosed, Ended{}) {
@@ -181,7 +188,9 @@ func (w *worker) suspension(lease *Lease, err error) (Attempt, bool) {
 	if !errors.Is(err, ErrSuspended) {
 		return Attempt{}, false
 	}
-	record := lease.record(w.working) // another process has waited, or the error belongs to another lease
+	// This lease has no record of a wait, so ask the board. Either another process has waited, or the error belongs to another
+	// lease.
+	record := lease.record(w.working)
 	if record == nil {
 		lease.LetGo()
 		return lease.waitingAt(""), true

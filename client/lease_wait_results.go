@@ -17,7 +17,7 @@ func (b *Board) Waits(ctx context.Context, q *wirepb.WaitsQuery, opts ReadOption
 	return resp.GetWaits(), at, err
 }
 
-// Waited is what a wait came to.
+// Waited is the outcome of a wait for other items.
 type Waited struct {
 	// Items has every item once, with its status, input, result, files and who completed it. They are in the order of the
 	// keys given, and those of a pattern in the order of their keys.
@@ -29,7 +29,7 @@ type Waited struct {
 // marksNamed is how many outdated or invalidated results of one wait get a warning of their own.
 const marksNamed = 10
 
-// results reads a wait that is over.
+// results reads the outcome of a wait that is over.
 func (w jobWait) results(ctx context.Context, items []string, partial bool) (*Waited, error) {
 	rows, failure, err := w.readRows(ctx)
 	if err != nil {

@@ -60,11 +60,13 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 		cancel(nil)
 		return nil, res, err
 	}
-	if slices.ContainsFunc(res.Locks, (*boardpb.PathLock).GetEnded) { // a repeated answer: the work must not even begin
+	// The board has repeated an earlier answer, and a lock has ended since. The work must not even begin.
+	if slices.ContainsFunc(res.Locks, (*boardpb.PathLock).GetEnded) {
 		cancel(ErrLost)
 	}
 	endsWith := slices.Clone(ans.leases)
-	if item := l.Held(opts.For.GetKey(), opts.For.GetGeneration()); item != nil { // its clock also runs while no node answers
+	// The lock also ends with the lease that it was taken for. That lease's timer runs even while no node answers.
+	if item := l.Held(opts.For.GetKey(), opts.For.GetGeneration()); item != nil {
 		endsWith = append(endsWith, item)
 	}
 	for _, lease := range endsWith {
@@ -110,8 +112,8 @@ func (k *Lock) Unlock(ctx context.Context) error {
 	return err
 }
 
-// Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context
-// of each [Lock] that has one of these paths, so the other paths of that Lock run out.
+// Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context of each [Lock]
+// that has one of these paths. The other paths of that Lock are then no longer renewed, and expire.
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
 	paths, opts.Literal = opts.names(paths), true
 	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
@@ -121,7 +123,7 @@ func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (
 	return l.sendUnlock(ctx, paths, opts, ended)
 }
 
-// sendUnlock lets the ended locks run out if the board does not confirm their end.
+// sendUnlock sends the unlock. If that fails, it stops renewing the leases in ended, so that they expire.
 func (l *Loop) sendUnlock(ctx context.Context, paths []string, opts UnlockOptions, ended []*Lease) (*boardpb.Result, error) {
 	res, err := l.writes.Unlock(ctx, paths, opts)
 	if err != nil {
@@ -139,7 +141,7 @@ type UnlockOptions struct {
 	Literal    bool   // do not look for symbolic links
 }
 
-// names lists the paths under which [Loop.Lock] may have taken these.
+// names lists all spellings and link targets under which [Loop.Lock] may have locked the given paths.
 func (o UnlockOptions) names(paths []string) []string {
 	if !o.Literal {
 		paths = workpath.WithTargets(paths)
@@ -174,7 +176,8 @@ func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) 
 			return res, ofAllCommands(ctx, err)
 		}
 		res.Tally.Changed += ended
-		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" { // one key is one command
+		// Next is not 0 if more locks remain, which takes another command. A caller's own idempotency key allows only one command.
+		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" {
 			return res, nil
 		}
 	}
@@ -194,9 +197,11 @@ func (b *Board) Locks(ctx context.Context, q *wirepb.LocksQuery, opts ReadOption
 func grantedLocks(res *boardpb.Result) []grant {
 	out := make([]grant, len(res.Locks))
 	for i, lock := range res.Locks {
-		left := cmp.Or(lock.ExpiresInMs, -1) // 0 would mean a whole duration
+		// -1 stands for no time left, because 0 would mean a whole duration.
+		left := cmp.Or(lock.ExpiresInMs, -1)
 		if lock.Item != "" && !lock.Ended {
-			left = lock.DurationMs // it has no expiry of its own, and keepalives carry this one along
+			// A lock for an item has no expiry of its own. It is given a whole duration here, which keepalives renew.
+			left = lock.DurationMs
 		}
 		out[i] = grant{boardpb.LockKey(lock.Path), &boardpb.Result{Generation: lock.Generation, DurationMs: lock.DurationMs,
 			ExpiresInMs: left, Renewed: lock.Renewed}}

@@ -77,7 +77,8 @@ func (c *Client) keyFor(ctx context.Context) (key string, release func()) {
 // assignKey gives a write its key. It waits while as many writes are under way as a session
 // carries, so that a burst of callers does not leave a lane for each of them on the board.
 func (c *Client) assignKey(ctx context.Context, cmd *boardpb.Command) (release func(), err error) {
-	if waitOf(cmd) > 0 { // it must not keep out the write that would end its wait
+	// A command that waits takes no place in the semaphore, or it could keep out the write that would end its wait.
+	if waitOf(cmd) > 0 {
 		cmd.IdempotencyKey, release = c.keyFor(ctx)
 		return release, nil
 	}
@@ -94,10 +95,11 @@ func (c *Client) assignKey(ctx context.Context, cmd *boardpb.Command) (release f
 	return func() { releaseKey(); writing.give() }, nil
 }
 
-// record notes what one try of a command means for its lane, if it has one.
+// record notes what one try of a command means for the command's lane, if it has one. lost says that the try got no answer.
 func (ls *lanes) record(cmd *boardpb.Command, res *boardpb.Result, lost bool) {
 	lost = lost || res.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
 	key := cmd.GetIdempotencyKey()
+	// There is something to note only if the outcome is unknown, or if the board asks for the lane to be freed.
 	if len(key) < counterDigits || !lost && !res.GetForgetLane() {
 		return
 	}
@@ -140,8 +142,8 @@ func (c *Client) ForgetLanes(ctx context.Context, board string, lanes []string) 
 	return refusal(ans.result)
 }
 
-// forgetLanes frees this client's keys on the boards that asked for it.
-// A lane stays if one of its requests got no answer, or if it changed the cluster's grace.
+// forgetLanes frees this client's lanes on the boards that asked for it. A lane stays if one of its requests got no answer, or if it
+// was used to change the cluster setting grace.
 func (c *Client) forgetLanes() {
 	ctx, cancel := context.WithTimeout(c.ctx, forgetTimeout)
 	defer cancel()

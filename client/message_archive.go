@@ -7,8 +7,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// PlanArchive reads the next messages that have a digest and so can be archived (operator). It changes nothing.
-// Pass the answer's Step as the next query's After; an answer without a Step ends the plan.
+// PlanArchive reads the next messages that a digest has summarized, and that can therefore be archived. It changes nothing, and
+// needs the role operator. The answer's Step describes these messages. Pass it as the next query's After. An answer without a Step
+// ends the plan.
 func (b *Board) PlanArchive(ctx context.Context, q *wirepb.ArchiveQuery, opts ReadOptions) (*wirepb.ArchiveAnswer, Read, error) {
 	if q == nil {
 		q = &wirepb.ArchiveQuery{}
@@ -17,8 +18,8 @@ func (b *Board) PlanArchive(ctx context.Context, q *wirepb.ArchiveQuery, opts Re
 	return resp.GetArchive(), at, err
 }
 
-// ArchiveMessages frees the messages of one step of PlanArchive (operator). Store them durably first:
-// the board cannot bring them back. The Result's Tally counts them in Purged and PurgedBytes.
+// ArchiveMessages removes the messages of one Step of PlanArchive from the board. It needs the role operator. Store the messages
+// durably first: the board cannot bring them back. The Result's Tally counts them in Purged and PurgedBytes.
 func (w writes) ArchiveMessages(ctx context.Context, step *boardpb.ArchiveMessages) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_ArchiveMessages{ArchiveMessages: step}})
 }

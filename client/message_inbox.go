@@ -20,7 +20,9 @@ type Letter struct {
 	Text    string
 	ReplyTo uint64 // the message that it answers, whose author gets it too
 	Person  bool   // a person wrote it
-	Item    string // the item that the sender works on, whose later attempts get the replies too; by default the only one that its loop holds
+	// Item is the item that the sender works on. Later attempts at that item get the replies too. The default is the item that the
+	// sender's loop holds, if it holds only one.
+	Item string
 }
 
 // Send posts a transcript message that mentions its recipients, so it is not private. The Result's Version is
@@ -40,17 +42,19 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 	if letter.Item != "" && featureMessageFromItem.missingIn(err) {
 		res, err = w.Say(ctx, post)
 	}
-	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" { // the board speaks of desks
+	// The board's own message speaks of desks, which the sender of a Letter does not deal with.
+	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" {
 		refused.Result.Message = fmt.Sprintf("msg:%d is no message that can be answered", letter.ReplyTo)
 		refused.Result.Hint = "give the number of a message in your inbox, or of an open question"
 	}
 	return res, err
 }
 
-// InboxOptions choose the messages of [Board.Inbox]. The zero value is the caller's unread ones.
+// InboxOptions choose the messages of [Board.Inbox]. The zero value chooses the caller's unread messages.
 type InboxOptions struct {
-	Name      string        // another name's inbox
-	After     *uint64       // a message, instead of the read position
+	Name string // another name's inbox
+	// After is the number of the message after which to read, instead of the stored read position.
+	After     *uint64
 	ReadAhead *[]uint64     // with After: messages to leave out, as NewsAnswer.ReadAhead lists them
 	Limit     uint32        // 0: 20; at most 200
 	Wait      time.Duration // how long to wait if there is none
@@ -60,9 +64,10 @@ type InboxOptions struct {
 
 	// Job is the attempt that the caller was started for, as [Lease.Job] gives it. The inbox then has all messages to its
 	// item, and those to the name or to all since it began. Mark them with [Board.MarkPageRead].
-	Job       *boardpb.AttemptRef
-	HeldBy    string  // a loop: add the messages to the items that it holds, which MarkPageRead marks too
-	AfterHeld *uint64 // without Job: After, for those
+	Job    *boardpb.AttemptRef
+	HeldBy string // a loop: add the messages to the items that it holds, which MarkPageRead marks too
+	// AfterHeld is After for the messages that HeldBy adds. It applies only without Job.
+	AfterHeld *uint64
 }
 
 // Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you
@@ -77,7 +82,8 @@ func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnsw
 	return resp.GetInbox(), at, err
 }
 
-// listOf reads a list of the options, which hold a pointer so that programs can go on comparing them.
+// listOf returns the list that an option points to, or nil. The options hold a pointer and no slice, so that programs can compare
+// them with ==.
 func listOf(messages *[]uint64) []uint64 {
 	if messages == nil {
 		return nil
@@ -92,7 +98,8 @@ func (w writes) MarkRead(ctx context.Context, throughMessage, throughRev uint64)
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
 }
 
-// MarkPageRead marks the messages of an answer of [Board.Inbox] through one of them, for the name, job or items that it was read for.
+// MarkPageRead marks the messages of a page from [Board.Inbox] as read, up to and including the number through. It marks them for
+// the name, job or items that the page was read for.
 func (b *Board) MarkPageRead(ctx context.Context, page *wirepb.InboxAnswer, through uint64) (*boardpb.Result, error) {
 	op := &boardpb.MarkRead{ThroughMessage: through, Job: page.GetJob(), Held: page.GetHeld()}
 	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
@@ -114,8 +121,8 @@ type NewsOptions struct {
 	HeldBy       string              // likewise
 }
 
-// News reads what the caller should hear of: unread messages, lost leases, results that were sent back, and changes
-// of the plan. Give Read.Rev to MarkRead, or as AfterRev, and each piece is fresh once.
+// News reads what the caller should hear of: unread messages, lost leases, results that were sent back, and changes of the plan.
+// Pass the returned Read.Rev to MarkRead, or as the next AfterRev, so that each piece of news counts as fresh only once.
 func (b *Board) News(ctx context.Context, opts NewsOptions) (*wirepb.NewsAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_News{News: &wirepb.NewsQuery{AfterRev: opts.AfterRev,
@@ -130,8 +137,9 @@ func (b *Board) Who(ctx context.Context, limit uint32, opts ReadOptions) (*wirep
 	return resp.GetWho(), at, err
 }
 
-// waitsOutOutage tells whether a waiting read goes on after err. A board that has never answered may have a wrong address.
-// A caller inside a node gets the error, because its own caller can turn to another node.
+// waitsOutOutage tells whether a waiting read goes on after err. It goes on only after an outage, and only if the board has answered
+// before, because the address may otherwise be wrong. A client inside a node does not wait, because its own caller can turn to
+// another node.
 func (b *Board) waitsOutOutage(ctx context.Context, err error) bool {
 	if !errors.Is(err, ErrUnavailable) && CodeOf(err) != boardpb.Code_CODE_READ_TIMEOUT {
 		return false
@@ -139,7 +147,8 @@ func (b *Board) waitsOutOutage(ctx context.Context, err error) bool {
 	return b.c.node == nil && b.Incarnation() != "" && b.c.mayTry(ctx) == nil
 }
 
-// readUntil repeats a read that a node holds, until its answer is enough or the wait is over.
+// readUntil repeats a read that waits at the node for something to report. It ends when enough accepts the answer, or when the wait
+// is over.
 func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(waitMs int64) *wirepb.ReadRequest,
 	enough func(*wirepb.ReadResponse) bool) (*wirepb.ReadResponse, Read, error) {
 	for until, early := time.Now().Add(wait), 0; ; {
@@ -153,7 +162,8 @@ func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(
 			early = 0
 			continue
 		}
-		// A node that is stopping holds nothing. The next read reports a context that has ended.
+		// The node answered early and with nothing, as one that is stopping does, so pause before asking again. If ctx ends
+		// meanwhile, the next read reports that.
 		_ = b.c.rest(ctx, min(backoff(early, 50*time.Millisecond, time.Second), time.Until(until)))
 		early++
 	}

@@ -10,7 +10,8 @@ import (
 // The callers of Mutate in one process take turns on each key, so that they do not conflict with each other. That only saves
 // retries. The version check of each write keeps the value right, so a caller that waits too long goes on without its turn.
 const (
-	// longestTurn keeps a slow function, or one that mutates its own key, from holding up the others.
+	// longestTurn is how long a caller may keep its turn. A slow function, or one that mutates its own key, then cannot hold up the
+	// others.
 	longestTurn = 5 * time.Second
 	// longestTurnWait bounds the wait behind many such callers.
 	longestTurnWait = 30 * time.Second
@@ -76,7 +77,8 @@ func (k *keyLines) leave(key boardKey) {
 	}
 }
 
-// conflictPause keeps processes that have met from meeting again. It grows with the time that a try takes, as on a slow link.
+// conflictPause returns a random pause, so that processes whose writes have conflicted do not conflict again. It grows with the
+// number of conflicts, and with the time that one try takes, which is long on a slow link.
 func conflictPause(conflicts int, try time.Duration) time.Duration {
 	return rand.N(min(max(try, 25*time.Millisecond)<<conflicts, time.Second))
 }

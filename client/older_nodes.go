@@ -160,7 +160,8 @@ type featureMemory struct {
 	mu        sync.Mutex
 	refusedAt map[*feature]time.Time
 
-	hasRefusals atomic.Bool // it spares the usual check the lock
+	// hasRefusals lets lacks skip the lock in the usual case that nothing was refused.
+	hasRefusals atomic.Bool
 	hasReports  atomic.Bool // the cluster has accepted featureReports, so a report is safe on any command
 }
 
@@ -194,9 +195,10 @@ func (m *featureMemory) learnOfReports(res *boardpb.Result) {
 	}
 }
 
-// Two things show in an ordinary answer, so the client needs no refusal to learn of them.
+// The next two functions recognise a feature from an ordinary answer, without a refusal.
 
-// isBelowLevel3 recognises a cluster that has no after entries and no assignees. The memory budget came with the same level.
+// isBelowLevel3 recognises a cluster that does not support an item's After and Assignee. It looks for the memory budget, which came
+// with the same level.
 func isBelowLevel3(board *wirepb.DescribeAnswer) bool {
 	return board.GetRoom() == nil || board.Room.BudgetBytes == nil
 }
@@ -205,11 +207,11 @@ func isBelowLevel3(board *wirepb.DescribeAnswer) bool {
 // feature level is 5, was the first to do so.
 func announcesMembers(node *boardpb.Node) bool { return node.MaxLevel >= 5 }
 
-// Two things show only in a text.
+// The next two functions recognise a case from a text, because no field shows it.
 
-// wasPostponed tells a released attempt that was postponed from one that was given back. No field of the record says so:
-// Refunded is true for both, and exists only from feature level 6 on, and the delay is gone once it is over.
-// The state machine writes the start of this reason, so it cannot change.
+// wasPostponed tells whether a released attempt was postponed, and not simply given back. No field of the record says so. Refunded
+// is true in both cases, and exists only from feature level 6 on. The delay is no longer stored once it is over. The prefixes of the
+// reason are safe to rely on, because the state machine writes them and so cannot change them.
 func wasPostponed(released *boardpb.Previous) bool {
 	return strings.HasPrefix(released.Reason, leaseinfo.RetryAfter) || strings.HasPrefix(released.Reason, leaseinfo.WorkerRests)
 }

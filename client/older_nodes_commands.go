@@ -15,7 +15,8 @@ import (
 // Each function here sends a command in full. If the cluster lacks a feature of older_nodes.go that the command uses,
 // it sends a plainer copy.
 
-// submitOpen opens a loop with as much of its process as the cluster's feature level allows.
+// submitOpen opens a loop, and describes the calling process to the board as far as the cluster's feature level allows. It tries the
+// process with its policy, then without the policy, and then no process at all.
 func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
 	openWith := func(process *boardpb.Process) (answer, error) {
 		named := proto.CloneOf(op)
@@ -64,7 +65,8 @@ func namesDiskLimit(cmd *boardpb.Command) bool {
 	})
 }
 
-// submitDiskLimits sends releases that name a limit of this disk. Without those limits, an older cluster postpones the items.
+// submitDiskLimits sends releases that say which file names this disk cannot hold. An older cluster gets them without that field,
+// and postpones the items instead.
 func (b *Board) submitDiskLimits(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	ans, err := b.resubmit(ctx, cmd)
 	if err != nil || !featureDiskLimit.refusedIn(ans.result) {
@@ -105,7 +107,8 @@ func pausesOrExplains(cmd *boardpb.Command) bool {
 	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool { return op.PauseWorkerMs != 0 || op.Reason != "" || op.KeepsOutput })
 }
 
-// submitReleases sends releases that have a reason, a pause or keeps_output. A refusal would fail the job's attempt.
+// submitReleases sends releases that have a reason, a pause or keeps_output. An older cluster gets them without these fields,
+// because a refusal would fail the job's attempt. A pause of the worker then becomes a delay of the item.
 func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	ans, err := b.resubmit(ctx, cmd)
 	if err != nil || !featureReleaseDetails.refusedIn(ans.result) {
@@ -127,7 +130,7 @@ func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answe
 	return ans, err
 }
 
-// submitPastClaimLimit sends releases whose items the attempt limit of their claim must not park.
+// submitPastClaimLimit sends releases that must not park their items, even if the attempt limit that the claim set is reached.
 func (l *Loop) submitPastClaimLimit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	marked := proto.CloneOf(cmd)
 	for _, op := range workerlimit.Counted(marked) {
@@ -164,8 +167,8 @@ func (l *Loop) liftClaimLimit(ctx context.Context, op *boardpb.Release) error {
 	return nil
 }
 
-// doWithCounts is do, but sends sums of additions to an older cluster as plain totals.
-// Counts are no part of a command's identity, so the second form is the same command.
+// doWithCounts is Client.do with a fallback for counts that are marked as sums of additions: an older cluster gets them as plain
+// totals. The board ignores counts when it compares a retry with the first try, so it takes both forms for the same command.
 func (c *Client) doWithCounts(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	ans, err := c.do(ctx, cmd)
 	if featureAddedCounts.refusedIn(ans.result) {

@@ -50,7 +50,8 @@ func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefo
 func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: q}})
 	queue := resp.GetQueue()
-	if counts := queue.GetCounts(); counts.GetCancelled() > 0 { // the node shows them as parked to older clients
+	// For the sake of older clients, the node counts cancelled items as parked too. Take them out again.
+	if counts := queue.GetCounts(); counts.GetCancelled() > 0 {
 		if counts.Parked -= counts.Cancelled; counts.Parked+queue.Stuck == 0 {
 			queue.Parked = nil
 		}
@@ -65,6 +66,7 @@ func MoreToCome(queue *wirepb.QueueAnswer) bool {
 	return queue.GetOpen() || canSucceed(queue)+queue.GetFeeders().GetAwaited() > 0
 }
 
+// canSucceed counts the items that can still be completed: all unfinished ones, except the parked and the stuck.
 func canSucceed(queue *wirepb.QueueAnswer) uint64 {
 	c := queue.GetCounts()
 	return c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() - min(queue.GetStuck(), c.GetBlocked())

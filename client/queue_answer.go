@@ -50,7 +50,8 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 		return nil, err
 	}
 	res, err := a.give(ctx, item, version, item.Generation+1)
-	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE { // generations jump after a restore or a fork
+	// The guess of the next generation was wrong, as after a restore or a fork. The refusal tells the right one.
+	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE {
 		res, err = a.give(ctx, item, version, resultOf(err).Generation)
 	}
 	if errors.Is(err, ErrDone) || errors.Is(err, ErrConflict) {
@@ -89,7 +90,8 @@ func (a ownAnswer) changed() error {
 		hint.New("read it again: {get $key}", a.key))
 }
 
-// afterRace handles an item that has changed during the call. If it is done now, a repeat of this call may have answered it.
+// afterRace handles an item that has changed during the call. The parameter read is the item as it was before. If the same question
+// is done now, a repeat of this call may have answered it, so the stored answer decides.
 func (a ownAnswer) afterRace(ctx context.Context, read *boardpb.Lease) (*boardpb.Result, error) {
 	item, _, err := a.readItem(ctx)
 	if err != nil {
@@ -116,6 +118,7 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 	switch {
 	case !item.GetPosted():
 		return a.notFound()
+	// A done item passes. The caller compares its answer with the stored one.
 	case item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
 	case item.Assignee == "" && !item.Question:
 		return a.refuse(boardpb.Code_CODE_WRONG_STATE, "unassigned", a.key+" is assigned to nobody, so it is work for a worker and not a question",
@@ -133,7 +136,7 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 	return nil
 }
 
-// readUnawaited says why no job is going to use the answer, or returns nil.
+// readUnawaited returns a Result that says why no job is going to use the answer, or nil if there is no such warning.
 func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
 	if featureWaitsQuery.missingIn(err) { // such a cluster has no waits
@@ -154,7 +157,8 @@ func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, gener
 		return err
 	})
 	if refused, is := errors.AsType[*Error](err); is {
-		refused.Result.FailedOp = nil // the caller has sent no transaction
+		// FailedOp points into the transaction, which the caller of Answer knows nothing of.
+		refused.Result.FailedOp = nil
 	}
 	if err != nil {
 		return nil, err
@@ -164,7 +168,8 @@ func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, gener
 	return done, nil
 }
 
-// compareWithStored accepts a repeat of the answer that the item has.
+// compareWithStored handles an item that is already answered. It succeeds if the caller gave the same answer before, and refuses
+// otherwise.
 func (a ownAnswer) compareWithStored(ctx context.Context) (*boardpb.Result, error) {
 	page, at, err := a.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: a.key, Limit: 1}, ReadOptions{})
 	if err != nil {

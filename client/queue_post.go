@@ -33,17 +33,18 @@ type PostAllOptions struct {
 	// CheckIndexes is Check with the indexes of those items, which it must not change. With PostFunc, it
 	// avoids having all of them in memory.
 	CheckIndexes func(unsent []int) error
-	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
-	// PostAll too. With WaitForRoom nothing is measured.
+	// Measured is told how well the list fits on the board, before PostAll refuses a list that does not fit. Its error stops PostAll
+	// too. With WaitForRoom nothing is measured.
 	Measured func(Fit) error
-	// Ready gets each batch before it is sent, with the indexes of its items, so that it can upload and attach their files.
-	// It returns the first items of the batch, at least one. The items that are not posted then come again in the next batch.
+	// Ready gets each batch before it is sent, with the indexes of its items, so that it can upload and attach their files. It
+	// returns the items to post now, which must be the first ones of the batch, and at least one. The others come again in the next
+	// batch.
 	Ready func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error)
 	// Progress gets the totals after each batch.
 	Progress func(Posted)
-	// Child marks the items as children of the job of ctx, or else of the job for which a worker has started this process.
-	// Retention spares them until its item has ended, so the job can post them in every attempt, and wait for them with
-	// [Lease.WaitFor]. It is refused outside a job, and needs feature level 6.
+	// Child marks the items as children of a job. That is the job of ctx, or else the job for which a worker has started this
+	// process. Retention does not remove children until the job's own item has ended, so the job can post them in every attempt, and
+	// wait for them with [Lease.WaitFor]. Child is refused outside a job, and needs feature level 6.
 	Child bool
 }
 
@@ -53,7 +54,9 @@ type Posted struct {
 	Existing       int // posted before, and left as they were
 	Different      int // existing items whose value on the board is not the list's
 	FirstDifferent int // the index of the first one that PostAll met, if Different is above 0
-	Restored       int // existing items that had lost their input below feature level 3, and got it back
+	// Restored counts the existing items whose input the board had dropped while it was below feature level 3, and that have their
+	// input again now.
+	Restored int
 }
 
 // PostAll posts a list of any length in batches. Items go in the list's order, except that
@@ -151,7 +154,9 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 		err = post(ctx, holder.writes)
 		return total, ofAllCommands(ctx, err)
 	}
-	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems { // a loop would triple the commits of a short list
+	// A short list is posted without a loop, because opening and closing one would triple its commits. It then needs an idempotency
+	// key, so it falls back to a loop if the board has no room for another key.
+	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems {
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
 			return total, ofAllCommands(ctx, err)
@@ -162,7 +167,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 }
 
 // checkBacklog looks up the prerequisites that are not in the list, runs the caller's check, and measures the room.
-// Items that were posted before are exempt, because their prerequisites may have been purged.
+// An item that was posted before may have unknown prerequisites, because they may have been purged since.
 func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) error {
 	early := concurrent.Start(func() map[string]bool { return b.findFirstPrerequisites(ctx, list) })
 	board, _, err := b.Describe(ctx, ReadOptions{})
@@ -185,6 +190,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 				"%s has an assignee or after entries, which need feature level 3", key)
 		}
 		for n, need := range list.waits[i].entries {
+			// The entries are first the item's needs, and then its after entries.
 			after := n >= len(list.needs(i))
 			if after && isPattern(need) { // a pattern need not match anything yet
 				continue
@@ -232,8 +238,8 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 // prerequisitesAtOnce is how many prerequisites are looked up side by side.
 const prerequisitesAtOnce = 64
 
-// findFirstPrerequisites saves a far client a round trip for each prerequisite that is on the board.
-// checkBacklog asks again for the others, and reports any failure.
+// findFirstPrerequisites looks up in parallel the first prerequisites that are not in the list, and tells which are on the board.
+// That saves a distant client a round trip for each. checkBacklog asks again for those that were not found, and reports any failure.
 func (b *Board) findFirstPrerequisites(ctx context.Context, list *backlog) map[string]bool {
 	lookups, found := map[string]func() bool{}, map[string]bool{}
 	for i := 0; i < list.needed.Len() && len(lookups) < prerequisitesAtOnce && b.c.node == nil; i++ {
@@ -265,8 +271,8 @@ func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {
 	return got.GetLease().GetPosted(), err
 }
 
-// enqueueWhenRoom repeats an Enqueue for as long as wait while the board is full, and returns how
-// many items it sent. Each try halves the batch, because the whole of it may never fit.
+// enqueueWhenRoom repeats an Enqueue while the board is full, for the duration wait, and returns how many items it sent. Each try
+// halves the batch, because the whole of it may never fit. It does not give up before it has tried a single item.
 func enqueueWhenRoom(ctx context.Context, w writes, op *boardpb.Enqueue, wait time.Duration) (*boardpb.Result, int, error) {
 	deadline := time.Now().Add(wait)
 	for try := 0; ; try++ {

@@ -15,7 +15,8 @@ func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 // afterMatches gives, for each pattern in the after lists, the indexes of the keys that it waits for, in ascending
 // order. As on the board, a pattern ignores the items that have the same pattern in their own list.
 func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
-	waiting := map[string][]int{} // ascending too
+	// waiting has, for each pattern, the indexes of the items that come after it, in ascending order.
+	waiting := map[string][]int{}
 	for i := range keys.Len() {
 		for _, entry := range after(i) {
 			if isPattern(entry) {
@@ -26,8 +27,8 @@ func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
 	if len(waiting) == 0 {
 		return nil
 	}
-	// A list may have a final item for each of thousands of groups, so no pattern may try every key.
-	// Each tries only those that share the rarest of its literal parts.
+	// A list may have thousands of patterns, such as one for the final item of each group, so comparing every pattern with every key
+	// would be too slow. A pattern is compared only with the keys that contain the rarest of its literal parts.
 	parts := map[string][]int{}
 	for pattern := range waiting {
 		for part := range strings.SplitSeq(pattern, "*") {
@@ -60,6 +61,7 @@ func findParts(keys *keyset.Set, parts map[string][]int) {
 		key := keys.Key(i)
 		for _, n := range lengths {
 			for at := 0; at+n <= len(key); at++ {
+				// Add the key's index once, even if the key contains the part several times.
 				if found, wanted := parts[key[at:at+n]]; wanted && (len(found) == 0 || found[len(found)-1] != i) {
 					parts[key[at:at+n]] = append(found, i)
 				}

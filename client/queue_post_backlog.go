@@ -18,13 +18,15 @@ import (
 
 // The board's limits for items and for one Enqueue.
 const (
-	maxItemNeeds      = 1024 // and as many after entries
+	// maxItemNeeds limits the needs of an item, and separately its after entries.
+	maxItemNeeds      = 1024
 	maxAfterPatterns  = 16
 	maxItemDependents = 100_000
 	maxItemBytes      = 1<<20 - 2<<10 // a request, less the rest of the command
 	maxEnqueueItems   = 256
-	maxEnqueueNeeds   = 4096      // and after entries
-	enqueueBytes      = 256 << 10 // a larger item is sent alone
+	// maxEnqueueNeeds limits the needs and after entries of all items of one Enqueue together.
+	maxEnqueueNeeds = 4096
+	enqueueBytes    = 256 << 10 // a larger item is sent alone
 )
 
 // ItemError says which item of a list was refused. It wraps an *Error.
@@ -58,7 +60,8 @@ type backlog struct {
 // waitsFor holds the needs of an item and then its after entries, each without repeats.
 type waitsFor struct {
 	entries []string
-	needs   int
+	// needs is how many of the entries are needs.
+	needs int
 }
 
 func (l *backlog) needs(i int) []string { return l.waits[i].entries[:l.waits[i].needs] }
@@ -84,7 +87,8 @@ func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, e
 		needs := withoutRepeats(item.Needs)
 		entries := slices.Concat(needs, withoutRepeats(item.After))
 		if previous := l.waits[max(i-1, 0)]; previous.needs == len(needs) && slices.Equal(previous.entries, entries) {
-			l.waits[i] = previous // all items of a list often wait for the same
+			// Items of a list often wait for the same prerequisites, so neighbours share one waitsFor.
+			l.waits[i] = previous
 		} else if len(entries) > 0 {
 			l.waits[i] = &waitsFor{entries, len(needs)}
 		}
@@ -179,7 +183,8 @@ func (l *backlog) sort() error {
 	entered, placed := make([]bool, items+len(g.matches)), make([]bool, items+len(g.matches))
 	l.order = make([]int, 0, items)
 	var path []int
-	var edges [][]int // that each node of the path has yet to follow
+	// edges has, for each node of path, the prerequisites that are still to be visited.
+	var edges [][]int
 	enter := func(node int) { entered[node], path, edges = true, append(path, node), append(edges, g.before(node)) }
 	for root := range items {
 		if placed[root] {
@@ -187,6 +192,7 @@ func (l *backlog) sort() error {
 		}
 		for enter(root); len(path) > 0; {
 			top := len(path) - 1
+			// A node without unvisited prerequisites gets its place in the order, unless it stands for a pattern.
 			if i := path[top]; len(edges[top]) == 0 {
 				if placed[i], path, edges = true, path[:top], edges[:top]; i < items {
 					l.order = append(l.order, i)
@@ -197,6 +203,7 @@ func (l *backlog) sort() error {
 			edges[top] = edges[top][1:]
 			switch {
 			case placed[first]:
+			// The prerequisite was entered but has no place yet, so it is on the path: that is a cycle.
 			case entered[first]:
 				return l.refuseCycle(path[slices.Index(path, first):], g.name)
 			default:
@@ -265,6 +272,8 @@ func (l *backlog) batch(offset int) ([]*boardpb.Item, error) {
 		if needed, is := l.needed.Find(item.Key); is {
 			dependents = l.dependents[needed]
 		}
+		// Send a copy without repeated prerequisites, and say how many items of the list need this one. The board then keeps it
+		// until those are posted, even if it is done before.
 		if dependents > 0 || len(l.needs(i)) < len(item.Needs) || len(l.after(i)) < len(item.After) {
 			item = proto.CloneOf(item)
 			item.Needs, item.After = l.needs(i), l.after(i)

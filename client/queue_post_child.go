@@ -38,6 +38,7 @@ func (b *Board) findParent(ctx context.Context) (*Loop, *posts.Job, error) {
 	case job == nil:
 		return nil, nil, refusePostTo("child", "only a job can post a child, and this post comes from none",
 			"post it from a job, in Go with the job's context, or post it as an ordinary item")
+	// Another process holds the job's lease, so this one attaches to that loop.
 	case loop == nil && (job.Board == "" || job.Board == b.name):
 		return b.AttachLoop(job.Loop), job, nil
 	case loop != nil && loop.b.c == b.c && loop.b.name == b.name:
@@ -49,6 +50,8 @@ func (b *Board) findParent(ctx context.Context) (*Loop, *posts.Job, error) {
 // admitPost registers a post of a job, so that no wait suspends the job in the middle of it. Call leave after the post.
 func (c *Client) admitPost(ctx context.Context) (leave func(), _ error) {
 	var gate *steps.Gate
+	// Use the gate of the job whose lease ctx carries, or else that of the job for which a worker may have started this process.
+	// There is no gate inside a node, or if ctx describes a job of another process.
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
 		gate = &item.lease.stepLedger().Gate
 	} else if c.node == nil && posts.JobIn(ctx) == nil {

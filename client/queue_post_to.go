@@ -29,7 +29,8 @@ type PostToOptions struct {
 //
 // A job that runs again does not repeat the posts of its earlier attempts: it gets their keys, and the Result's tally counts
 // them as existing. The board remembers them for as long as the job's steps, which need feature level 5; see [Lease.Step].
-// The job is that of ctx, or else the one that a worker has started this process for. In a batch, pass the [Lease.Context] of one item.
+// The job is that of ctx, or else the one for which a worker has started this process. In a batch, pass the [Lease.Context] of one
+// item.
 func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item, opts PostToOptions) ([]string, *boardpb.Result, error) {
 	if len(items) == 0 || len(items) > maxEnqueueItems {
 		return nil, nil, refusePostTo("items", fmt.Sprintf("a post has 1 to %d items, not %d", maxEnqueueItems, len(items)), "post a longer list in parts")
@@ -46,12 +47,14 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 	if err != nil {
 		return nil, nil, err
 	}
+	// If an earlier attempt of the job has posted the items, nothing is posted again, and this is the answer.
 	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: b.Rev(), Tally: &boardpb.Tally{Existing: uint64(len(items))}}
 	if !post.posted || opts.RepostRemoved {
 		res, err = post.enqueue(ctx, items)
 	} else if err := post.repeatChildren(ctx, len(items)); err != nil {
 		return nil, nil, err
 	}
+	// If the post was refused because its job has completed meanwhile, send it again as an ordinary post.
 	if !errors.Is(err, ErrRequestIDReused) && post.leaveDoneJob(ctx, err) {
 		res, err = post.enqueue(WithIdempotencyKey(ctx, ""), items) // the board may remember the refusal under the caller's key
 	}
@@ -70,9 +73,10 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 	return keys, res, nil
 }
 
-// PostToFunc is [Board.PostTo] for a list of any length, which send posts with [Board.PostFunc]. Send gets the key for each
-// index below count, and so does the caller. The digest stands for the list's content. A job that runs again with the
-// same digest gets the same keys, and send is not called once it has succeeded. With opts.Child, send must post children.
+// PostToFunc is [Board.PostTo] for a list of any length. The function send must post the list with [Board.PostFunc]. It gets a
+// function that gives the key for each index below count, and PostToFunc returns the same function. The digest stands for the list's
+// content. A job that runs again with the same digest gets the same keys, and send is not called again once it has succeeded. With
+// opts.Child, send must post children.
 func (b *Board) PostToFunc(ctx context.Context, queue string, count int, digest string, opts PostToOptions,
 	send func(key func(index int) string) error,
 ) (func(index int) string, error) {
@@ -152,7 +156,8 @@ func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardp
 		named.Key = p.key(i)
 		op.Items = append(op.Items, named)
 	}
-	if p.step != "" { // the step has used the caller's key
+	// The caller's idempotency key was used up when the step that records this post was stored.
+	if p.step != "" {
 		ctx = WithIdempotencyKey(inprocess.Patient(ctx), "")
 	}
 	if onBoardOfJob := p.loop != nil && p.loop.b.c == p.b.c && p.loop.b.name == p.b.name; onBoardOfJob {
@@ -182,7 +187,8 @@ func (p *namedPost) replay(ctx context.Context, items []*boardpb.Item, reused er
 		return nil, reused
 	}
 	p.first = named
-	if earlier.Outcome == boardpb.Outcome_OUTCOME_OK { // a success names the last item, and most refusals the first
+	// A successful answer has the key of the last item, whereas most refusals have the key of the first.
+	if earlier.Outcome == boardpb.Outcome_OUTCOME_OK {
 		p.first = named.Plus(1 - len(items))
 	}
 	return p.enqueue(ctx, items)

@@ -31,7 +31,8 @@ type batchKey struct{}
 func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 	// The next attempt may group the items differently, so no guess would be right.
 	const inBatch = "a job that works on a batch must say which of its items a post belongs to"
-	if job := posts.JobIn(ctx); job != nil || b.c.node != nil { // a node's environment is not that of its callers
+	// Inside a node, look no further than ctx, because the node's environment variables are not those of its callers.
+	if job := posts.JobIn(ctx); job != nil || b.c.node != nil {
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
@@ -68,7 +69,8 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 		return err
 	case job.Incarnation != "" && job.Incarnation != home.Incarnation(): // the job belongs to another cluster
 		return nil
-	case isDoneUnder(got, job.Lease): // no attempt will follow
+	// The job's item is done, so no later attempt could repeat the post.
+	case isDoneUnder(got, job.Lease):
 		return nil
 	}
 	if loop == nil {
@@ -78,11 +80,14 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	if p.child {
 		p.enclosingStep = job.Step(ctx)
 	}
-	if job.Call == nil || !parent.GetPosted() { // the next holder of a lock does not continue this one's work
+	// The post is recorded only for the job of a posted item. Any other key serves as a lock, whose next holder does not continue
+	// this holder's work.
+	if job.Call == nil || !parent.GetPosted() {
 		return nil
 	}
 	target := p.b.name
-	if target == home.name { // a fork has the job's steps under another name
+	// The job's own board is left out of the hash, because a fork of the board has the same steps under another board name.
+	if target == home.name {
 		target = ""
 	}
 	what := posts.Hash(target, p.queue, digest())
@@ -116,7 +121,8 @@ func (p *namedPost) loadOrStore(ctx context.Context) error {
 		return err
 	}
 	refused := p.store(ctx)
-	if errors.Is(refused, ErrRequestIDReused) { // a copy of the request was quicker on another node
+	// A copy of this request, sent to another node, has stored its record first.
+	if errors.Is(refused, ErrRequestIDReused) {
 		if found, err := p.load(ctx); found || err != nil {
 			return err
 		}
@@ -153,7 +159,8 @@ func (p *namedPost) store(ctx context.Context) error {
 	return err
 }
 
-// repeatChildren tells the board that this attempt has reached a post of children which an earlier attempt has made.
+// repeatChildren is called in place of a post that an earlier attempt has made. If the items are children, it tells the board that
+// this attempt would have posted them too.
 func (p *namedPost) repeatChildren(ctx context.Context, count int) error {
 	if !p.child {
 		return nil
@@ -175,7 +182,8 @@ func (p *namedPost) repeatChildren(ctx context.Context, count int) error {
 	return nil
 }
 
-// finish notes that the board has the items. If that fails, the post has still succeeded, and the next attempt finds them by their keys.
+// finish records in the job's step that the board has the items. If that fails, the post has still succeeded, and the next attempt
+// finds the items by their keys.
 func (p *namedPost) finish(ctx context.Context) {
 	if p.loop != nil && p.step != "" && !p.posted {
 		p.posted = true

@@ -36,7 +36,8 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 	}
 }
 
-// WaitForQueue polls instead of watching, because an item that the caller may not even read can leave the queue stuck.
+// The pauses between the polls of WaitForQueue. It polls instead of watching, because the queue can get stuck through an item that
+// the caller may not read, and so cannot watch.
 const (
 	firstQueuePoll = 20 * time.Millisecond
 	lastQueuePoll  = 500 * time.Millisecond
@@ -44,16 +45,18 @@ const (
 	slowestQueuePoll = 5 * time.Second
 )
 
-// WaitForQueue waits until no item of a pattern can finish unless somebody steers it, and the queue is not open.
-// All items are then done, unless the answer counts parked, cancelled or blocked ones. It also waits for the items
-// that triggers have yet to post, and for the feeders that exist now and can run; see [Board.QueueWithFeeders].
-// The answer counts the other feeders. A pattern without items or feeders ends the wait at once.
-// The wait goes on through outages. If ctx ends first, it returns the context's error with the last answer, which may be nil.
+// WaitForQueue waits until no item of a pattern can finish without somebody's intervention, and the queue is not open for more
+// items. All items are then done, unless the answer counts parked, cancelled or blocked ones.
+// It also waits for the items that triggers have yet to post, and for the feeders that exist now and can run. A feeder is an item
+// whose completion makes a trigger post to the pattern; see [Board.QueueWithFeeders]. The answer counts the other feeders. A pattern
+// without items or feeders ends the wait at once.
+// The wait goes on through outages. If ctx ends first, WaitForQueue returns the context's error with the last answer, which may be
+// nil.
 func (b *Board) WaitForQueue(ctx context.Context, pattern string) (*wirepb.QueueAnswer, error) {
 	return b.WaitForQueueFunc(ctx, pattern, func(*wirepb.QueueAnswer) {})
 }
 
-// WaitForQueueFunc is WaitForQueue, and calls waiting with each count after which the wait goes on.
+// WaitForQueueFunc is WaitForQueue with a callback. It passes each count of the queue to waiting, except the one that ends the wait.
 func (b *Board) WaitForQueueFunc(ctx context.Context, pattern string, waiting func(*wirepb.QueueAnswer)) (*wirepb.QueueAnswer, error) {
 	var last *wirepb.QueueAnswer
 	for pause := firstQueuePoll; ; pause = min(2*pause, lastQueuePoll) {

@@ -42,7 +42,7 @@ func (b *Board) FollowResults(ctx context.Context, pattern string, opts FollowOp
 
 var errStopFollowing = errors.New("the caller wants no more results")
 
-// completion tells the completions of one key apart. An older node does not name the generation.
+// completion identifies one completion of a key. The generation is 0 if the node is too old to report it.
 type completion struct {
 	key        string
 	wallMs     int64
@@ -69,7 +69,9 @@ type follower struct {
 	opts    FollowOptions
 	yield   func(*wirepb.ItemResult) bool
 
-	listed    map[completion]bool // what the first listing yielded, until the events are past it
+	// listed has the completions that the first listing yielded, and listedRev is the revision of its last page. listed is dropped
+	// once the events are past that revision.
+	listed    map[completion]bool
 	listedRev uint64
 	nextRev   uint64 // the events below it have been handled
 
@@ -94,7 +96,8 @@ func (f *follower) run(ctx context.Context) error {
 	if err := f.follow(ctx, watch, f.opts.UntilEmpty); err != nil {
 		return err
 	}
-	// The queue is empty, but the node that serves the watch may lag behind the one that said so.
+	// The queue is empty, but the node that serves the watch may lag behind the one that said so. A second watch, which ends at the
+	// present, brings the remaining events.
 	rest, err := f.watch(ctx, true)
 	if err != nil {
 		return err
@@ -162,7 +165,8 @@ func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) er
 	}
 }
 
-// nextEvents waits a second for an event, and adds those that have arrived with it. It never splits a revision.
+// nextEvents waits up to a second for an event, and adds those that have arrived with it. It never splits the events of one
+// revision.
 func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boardpb.Event, err error) {
 	soon, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -177,6 +181,7 @@ func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boar
 		if f.nextRev = max(f.nextRev, m.Rev+1); m.Kind == MessageEvent {
 			events = append(events, m.Event)
 		}
+		// watch.rest has the remaining events of the current revision, and watch.out what has arrived after them.
 		endsRevision := len(watch.rest) == 0
 		enough := len(watch.out) == 0 || len(events) >= maxResultsPage // no more have arrived, or one read could not cover more
 		if len(events) > 0 && endsRevision && enough {
@@ -222,7 +227,7 @@ func (f *follower) outage(ctx context.Context, err error) bool {
 	return err != nil && !final(err) && f.b.c.rest(ctx, time.Second) == nil
 }
 
-// read returns the items of some events that are still done.
+// read returns the items that the events report as completed, as far as they are still done.
 func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[completion]*wirepb.ItemResult, error) {
 	var keys []string
 	for _, e := range events {

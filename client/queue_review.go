@@ -8,8 +8,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Review reads what [boardpb.Review] and [boardpb.MovePointer] have stored. They take no revision, so [AtLeast]
-// is refused, and a [Stale] read may miss even this client's own.
+// Review reads what the commands [boardpb.Review] and [boardpb.MovePointer] have stored. These commands do not raise the board's
+// revision. So [AtLeast] is refused, and a [Stale] read may miss even what this client has stored.
 func (b *Board) Review(ctx context.Context, q *wirepb.ReviewQuery, opts ReadOptions) (*wirepb.ReviewAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Review{Review: q}})
 	return resp.GetReview(), at, err
@@ -17,7 +17,7 @@ func (b *Board) Review(ctx context.Context, q *wirepb.ReviewQuery, opts ReadOpti
 
 // CompleteAfter runs some operations and then completes the item, all or nothing. Once that is accepted,
 // [Board.Work] and [Lease.Finish] report the item as done, whatever the work returns.
-// If the operations leave a review open, the result is only offered and the lease goes on.
+// If a [boardpb.Review] is still open after the operations, the result is only offered for review, and the lease goes on.
 func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Done, cites []string) (*boardpb.Result, error) {
 	if err := checkResultSize(done.Result); err != nil {
 		return nil, err

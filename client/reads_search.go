@@ -15,13 +15,14 @@ func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions)
 	return resp.GetFind(), at, err
 }
 
-// isLongRead tells whether a read is a search, which may queue at the node, or walks a whole board. Such a read gets all
-// its time in one try, because a second try would lose its place in that queue and the work done so far.
+// isLongRead tells whether a read is a search, which may have to queue at the node, or a read that walks a whole board. Such a read
+// gets all its time in one try, because a second try would lose its place in that queue and the work done so far.
 func isLongRead(req *wirepb.ReadRequest) bool {
 	return req.GetFind() != nil || req.GetView().GetAbout() != "" || req.GetStats().GetRoom()
 }
 
-// gatewaySearchTime bounds such a read over HTTP or MCP, whose caller states no time. Hosts and proxies wait for a minute.
+// gatewaySearchTime bounds a long read over HTTP or MCP, whose caller states no timeout. It stays below the minute for which MCP
+// hosts and proxies wait.
 const gatewaySearchTime = 45 * time.Second
 
 // Search filters keys and items by a substring, status, holder or failure. It returns no values and records no reads, unless the

@@ -14,7 +14,7 @@ import (
 // This file estimates whether a list of items fits on its board and into the cluster's memory budget and disk budget,
 // so that PostAll can refuse a list before it has posted a part of it.
 
-// What the board counts beside the texts of a version, a lease, a need and a file.
+// The bytes that the board counts for a version, a lease, a need and a file, in addition to their texts.
 const (
 	versionOverhead    = 128
 	leaseOverhead      = 256
@@ -82,7 +82,9 @@ func itemBytes(item *boardpb.Item) uint64 {
 // count sums up the new items of a list.
 func (f *Fit) count(room *wirepb.Room, list *backlog, isNew []bool) {
 	f.Items, f.Bytes, f.Memory = 0, 0, 0
-	var last uint64 // a large value needs its room in memory while it is posted, which matters at the end of the list
+	// A large value counts against the disk budget, but also needs room in memory while it is posted. That matters at the end of the
+	// list, so last is what the last new item has on disk.
+	var last uint64
 	for _, i := range list.order {
 		if !isNew[i] {
 			continue
@@ -132,19 +134,21 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list 
 		isNew[i] = true
 	}
 	fit.count(room, list, isNew)
+	// If the list is far from every limit, this rough count is enough, and the board's keys need not be listed.
 	nearBudget := exceeds(2*fit.Memory, fit.MemoryLeft) || exceeds(2*fit.Bytes, fit.DiskLeft)
 	if fit.BoardBytes+3*fit.Bytes <= fit.BoardLimit/2 && !nearBudget {
 		return fit, nil
 	}
-	// Items that exist need no room, and a full board drops old versions. Only the current versions
-	// are sure to stay, so a refusal must rest on those.
+	// Count again, more exactly. Items that exist need no room, and a full board drops old versions. Only the current versions are
+	// sure to stay, so a refusal must rest on those. stays adds up their bytes, and those of the items' lease records.
 	stays := uint64(0)
 	for _, c := range board.GetCounts() {
 		stays += leaseOverhead * (c.Ready + c.Delayed + c.Blocked + c.Parked + c.Done)
 	}
 	for after := ""; ; {
 		page, _, err := b.List(ctx, "**", maxResultsPage, after, ReadOptions{})
-		if errors.Is(err, ErrForbidden) { // with a token for some keys only, any of the items may exist
+		// The token may list only some keys, so any of the items may exist. Refuse only a list that exceeds the whole limit.
+		if errors.Is(err, ErrForbidden) {
 			fit.OverBoard = fit.Bytes > fit.BoardLimit
 			return fit, nil
 		}

@@ -13,7 +13,8 @@ const (
 	idleLastPause  = 10 * time.Second
 )
 
-// idleTries takes about an hour. A forgotten client must not dial a dead cluster for ever, so it then waits for its next call.
+// idleTries is how often an idle client tries to open a session, which takes about an hour. A forgotten client must not dial a dead
+// cluster for ever, so it then waits for its next call.
 const idleTries = 500
 
 // stayConnected keeps a stream open from now on, so that an idle client hears of new nodes before the last old one is gone.
@@ -72,8 +73,8 @@ func (r *router) openStream() (open *session, busy bool) {
 	return open, busy
 }
 
-// openAnySession begins at the leader, which calls will want too. After each miss it begins one endpoint further on,
-// because a node may take a session and then end it.
+// openAnySession tries the endpoints in turn until a session opens. It begins at the leader, which calls will want too. After each
+// miss it begins one endpoint further on, because a node may accept a session and then end it.
 func (r *router) openAnySession(misses int) *session {
 	r.findNodes()
 	r.mu.Lock()

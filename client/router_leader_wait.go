@@ -18,11 +18,12 @@ type leaderWait struct {
 	owed         time.Duration // the time that the deciding try would have had, which the next try gets
 }
 
+// left is how much longer the call may wait for a leader.
 func (w *leaderWait) left() time.Duration { return w.limit - time.Since(w.start) }
 
 func (w *leaderWait) over() bool { return w.leaderless && w.left() <= 0 }
 
-// fitPause leaves room for one more try at the end.
+// fitPause shortens a pause between tries while nobody leads, so that the last try begins when the time is up at the latest.
 func (w *leaderWait) fitPause(pause time.Duration) time.Duration {
 	if w.leaderless {
 		return min(pause, w.left())
@@ -30,8 +31,8 @@ func (w *leaderWait) fitPause(pause time.Duration) time.Duration {
 	return pause
 }
 
-// fitTry returns the time for a repeated try that would otherwise get d, in a call that must end at until.
-// Unless nobody leads, it shortens only a try that another can follow.
+// fitTry returns the time for a repeated try that would otherwise get d, in a call that must end at until. grace is how much later
+// the try's answer may still arrive. While there may be a leader, fitTry shortens a try only if another try can follow it.
 func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try, grace time.Duration) {
 	left := w.left()
 	mayShorten := !w.shortened && req.repeat && !req.held
@@ -46,28 +47,36 @@ func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try,
 	return d, 0
 }
 
-// note records a failed try. elected says that the client has heard of a new leader meanwhile.
+// note records a failed try, with its answer and the verdict v on it. elected says that the client has heard of a new leader
+// meanwhile.
 func (w *leaderWait) note(ans answer, v verdict, elected bool) {
+	// Time in which the connection was moving data does not count.
 	w.start = w.start.Add(ans.excused)
-	// An early answer may come from a node that has yet to notice the loss of its majority. A node that is cut off
-	// says nothing about the others.
+	// Only a late answer is trusted, because an early one may come from a node that has yet to notice the loss of its majority. A
+	// node can ask for more time for an election. Only the same node can take that back, because a node that is cut off says nothing
+	// about the others.
 	late := time.Since(w.start) >= min(w.usual*3/4, majorityKnownAfter)
 	asksForTime := ans.electionDelay > 0 && late
 	takesRequestBack := ans.electionDelay == 0 && ans.from == w.electing
 	if asksForTime || takesRequestBack {
 		w.limit, w.electing = w.usual+ans.electionDelay, ans.from
 	}
-	if ans.led && late { // one dead endpoint must not end a call that is only slow
+	// The node still knows a leader, so the call is only slow. Its time begins anew, or one dead endpoint could end it.
+	if ans.led && late {
 		w.start, w.shortened = time.Now(), true
 	}
 	switch {
+	// The node has answered. It knew no leader if it named none, and the call was not done or has an unknown outcome.
 	case ans.result != nil:
 		w.toldNoLeader = !ans.led && (v == notDone || v == unknown)
 		w.leaderless = w.toldNoLeader
-	case v == unknown: // the node is silent, which a slow link explains as well
+	// The node is silent, which a slow link explains as well. What the last answer said still holds, unless a leader was elected
+	// since.
+	case v == unknown:
 		w.toldNoLeader = w.toldNoLeader && !elected
 		w.leaderless = w.toldNoLeader
-	default: // it cannot be reached
+	// The node cannot be reached.
+	default:
 		w.leaderless = true
 	}
 }

@@ -48,7 +48,8 @@ func (r *router) findNodes() (first *endpoint) {
 	return first
 }
 
-// beginAtFoundNode spares a new client the wait for configured nodes that are long gone.
+// beginAtFoundNode makes a new client begin at a node that Config.FindNodes knows, so that it does not wait for configured nodes
+// that are long gone.
 func (r *router) beginAtFoundNode() {
 	first := r.findNodes()
 	r.mu.Lock()
@@ -56,7 +57,8 @@ func (r *router) beginAtFoundNode() {
 	r.home = max(0, slices.Index(r.all, first))
 }
 
-// mayLearn refuses a loopback address of another machine, which means something else on this one.
+// mayLearn tells whether the client may use an address that the cluster has given. It refuses a loopback address if the cluster is
+// on another machine, because that address means something else on this one.
 func (r *router) mayLearn(addr string) bool {
 	foreignLoopback := profile.IsLoopback(addr) && r.elsewhere.Load() && !slices.ContainsFunc(r.c.cfg.Endpoints, profile.IsLoopback)
 	return usable(addr) && !foreignLoopback
@@ -74,8 +76,8 @@ func leavesMachine(addr string, conn net.Conn) bool {
 	return throughProxy || !remote.IP.IsLoopback() && !remote.IP.Equal(local.IP)
 }
 
-// tlsConfig is Config.TLS, but a learned endpoint must be of the client's cluster. A configured one need not be, because
-// a recovery changes the cluster's ID.
+// tlsConfig returns Config.TLS. For a learned endpoint, it also demands that the node belongs to the client's cluster. A configured
+// endpoint is not checked, because a recovery changes the cluster's ID.
 func (e *endpoint) tlsConfig() (*tls.Config, error) {
 	config, err := e.c.cfg.TLS()
 	if id, _ := e.c.routes.clusterID.Load().(string); err == nil && !e.configured && id != "" {

@@ -16,8 +16,10 @@ type majoritySearch struct {
 // note records a failed try. err is nil if the endpoint was silent.
 func (m *majoritySearch) note(ep *endpoint, err *Error) {
 	switch {
+	// The node reaches no majority.
 	case err != nil && err.Result.GetField() == boardpb.FieldMajority:
 		m.advice = err
+	// The node is no member of a cluster. It is useless, as is a node that cannot be reached.
 	case err != nil && err.Result.GetField() == boardpb.FieldNoCluster:
 	case ep.connected(): // this node still hopes for a leader
 		m.advice = nil

@@ -16,7 +16,7 @@ const (
 
 var errSucceeded = errors.New("did not answer, and another node leads now")
 
-// watchQuiet has lookOut run once the node may have been quiet for too long. Called with s.mu held.
+// watchQuiet sets the timer that calls s.lookOut when the node may have been quiet for too long. Called with s.mu held.
 func (s *session) watchQuiet() {
 	if !s.watched {
 		s.watched = true
@@ -46,8 +46,8 @@ func (s *session) crowded() bool {
 	return false
 }
 
-// lookOut runs on the session's timer for as long as the node owes an answer. It opens the express connection if large
-// values hold calls up, and asks a witness if the node is quiet.
+// lookOut runs on the session's timer for as long as the node owes an answer. If large values hold calls up, it opens the express
+// connection, a second one for renewals. If the node is quiet, it asks a witness.
 func (s *session) lookOut() {
 	s.mu.Lock()
 	quiet, owes := s.quietFor()
@@ -57,10 +57,13 @@ func (s *session) lookOut() {
 		s.stalledAt = time.Now()
 	}
 	switch {
+	// Nothing is owed, so the timer stays off until watchQuiet sets it again.
 	case !owes:
 	case quiet < quietAfter:
 		s.lookout.Reset(quietAfter - quiet)
-	case s.isExpress() || crowded && s.ep.alive(): // more questions would only take a part of a thin link
+	// This is the express session, or the link is busy and the node is known to be alive. Look again at a slow pace, because more
+	// questions would only take a part of a slow link.
+	case s.isExpress() || crowded && s.ep.alive():
 		s.lookout.Reset(quietAfter)
 	default:
 		s.lookout.Reset(max(askEvery, quiet/askSlower))
@@ -87,8 +90,8 @@ func (s *session) lookOut() {
 	}
 }
 
-// leaveIfSucceeded gives up a quiet session whose node has a successor, and tells whether it did. A call that was sent
-// and cannot be repeated goes on waiting, because only this node can say what became of it.
+// leaveIfSucceeded gives up a quiet session if another node has replaced its node as the leader, and tells whether it did. A call
+// that was sent and cannot be repeated goes on waiting, because only this node can say what became of it.
 func (s *session) leaveIfSucceeded() bool {
 	s.mu.Lock()
 	quiet, _ := s.quietFor()
@@ -97,7 +100,8 @@ func (s *session) leaveIfSucceeded() bool {
 		return false
 	}
 	s.ep.drop(s)
-	s.ep.reported.Store(reportedDown) // the end of the session tells Config.OnState
+	// Mark the endpoint as reported, because the end of the session is going to tell Config.OnState.
+	s.ep.reported.Store(reportedDown)
 	kind := failedSilent
 	if s.ep.proxied.Load() { // the proxy itself is well
 		kind = failedSoon
@@ -117,8 +121,8 @@ func (s *session) leaveIfSucceeded() bool {
 	return true
 }
 
-// succeeded tells whether another node has followed ep as the leader. It says so once for each leadership, so that
-// a client which reaches no other node can still use ep as a slow follower.
+// succeeded tells whether another node has replaced ep as the leader. It returns true only once for each time that ep has led, so
+// that a client which reaches no other node can still use ep as a slow follower.
 func (r *router) succeeded(ep *endpoint) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -147,7 +151,7 @@ func (r *router) witness(quiet *endpoint) *endpoint {
 	return nil
 }
 
-// askWhoLeads learns the leader from a witness. No answer is no failure of that node, as in refresh.
+// askWhoLeads learns the leader from a witness. As in router.refresh, a missing answer is not recorded as a failure of that node.
 func (r *router) askWhoLeads(witness *endpoint) {
 	resp, err := witness.members()
 	r.mu.Lock()

@@ -19,10 +19,11 @@ const maxSelectedKeys = 1024
 
 // Selection names the items that Cancel, Retry or Edit changes.
 type Selection struct {
-	// Pattern passes over the items that cannot be changed, and Steered counts them. A single key is refused instead.
+	// Pattern selects the matching items. Those that cannot be changed are left out, and Steered counts them. If Pattern is a single
+	// key that cannot be changed, the call is refused instead.
 	Pattern string
-	// Keys stand instead of a pattern. Below feature level 4, workers can claim after each 1,024 of them. There, put
-	// the items that wait for others first for Cancel, and last for Retry.
+	// Keys can be given instead of a pattern. Below feature level 4, workers can claim items between one 1,024 keys and the next. On
+	// such a cluster, put the items that wait for others first for Cancel, and last for Retry.
 	Keys []string
 	// Statuses replaces the statuses that the operation takes by default.
 	Statuses []boardpb.ItemStatus
@@ -46,9 +47,12 @@ type Steered struct {
 	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
 	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
 
-	Children        uint64 // children, and children of those, that Cancel withdrew too
-	ChildrenLeft    uint64 // unfinished items that the cancelled items of the selection have as children, or waited for
-	ChildrenUnknown bool   // they are not counted, because the board did not answer, or in a dry run with CancelOptions.Children
+	Children uint64 // children, and children of those, that Cancel withdrew too
+	// ChildrenLeft counts the unfinished items that are children of the selection's cancelled items, or that those waited for.
+	ChildrenLeft uint64
+	// ChildrenUnknown says that ChildrenLeft was not counted: the board did not answer, or this was a dry run with
+	// CancelOptions.Children.
+	ChildrenUnknown bool
 
 	outdatedKeys, childrenLeftKeys [10]string // an array keeps the type comparable
 	mayLeaveChildren               bool
@@ -63,8 +67,9 @@ func (s Steered) OutdatedKeys() []string {
 type CancelOptions struct {
 	Reason     string
 	Dependents bool // also cancel the items that need a cancelled one, directly or through others
-	// Children also cancels the items that the jobs have posted as children, and theirs. That includes the children of
-	// named items which were cancelled before, and the status cancelled selects only those. An item that a job only waited for stays.
+	// Children also cancels the items that the selected items' jobs have posted as children, and their children in turn. That
+	// includes the children of selected items that were cancelled before. To cancel only those children, select the status
+	// cancelled. An item that a job only waited for stays.
 	Children bool
 }
 
@@ -83,7 +88,8 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 	ctx = partway.Track(ctx)
 	total, err := b.cancelSelected(ctx, items, opts)
 	looksForChildren := opts.Children || total.mayLeaveChildren
-	total.mayLeaveChildren = false // callers compare the counts
+	// Callers compare Steered values, so this private flag must not stay set.
+	total.mayLeaveChildren = false
 	if err != nil || items.DryRun || !looksForChildren {
 		total.ChildrenUnknown = opts.Children
 		return total, err
@@ -109,7 +115,7 @@ type RetryOptions struct {
 	// Dependents also redoes the done and held items that used a result which is sent back, directly or through others.
 	// That includes earlier results of the named items, whatever their status is now. It needs feature level 4.
 	Dependents bool
-	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. Without statuses, it also takes the
+	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. If Selection.Statuses is empty, it also selects the
 	// items that wait in the queue. It needs feature level 5.
 	ForgetSteps bool
 }
@@ -151,9 +157,11 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 		}
 		return &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: op}}
 	}
-	// A dry run finds the cycle that only a later command would meet.
+	// New prerequisites may form a cycle that only a later command of the edit would meet. A dry run finds it before anything
+	// changes.
 	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
-		// The dry run takes the first idempotency keys. So a repeat of the call gets its answers again, even if the item is held by then.
+		// The dry run uses the first idempotency keys of the series that follows from the caller's key, and the edit continues the
+		// series. So a repeat of the call gets the dry run's answers again, even if the item is held by then.
 		trial, key := items, stringFrom(ctx, identityKey)
 		trial.DryRun, trial.Progress = true, func(Steered) { key = subkey.Next(key) }
 		if _, err := b.steer(ctx, trial, command); err != nil {
@@ -176,8 +184,9 @@ func firstKeys(keys []string) []string {
 	return slices.Sorted(slices.Values(keys[:min(len(keys), maxSelectedKeys)]))
 }
 
-// checkLaterKeys finds a key that is malformed or outside the token's scope, which would end a list halfway.
-// Each dry run begins at its last key, so the board checks all keys and looks at only one item.
+// checkLaterKeys checks the keys of a long list that the first command does not cover. A key that is malformed or outside the
+// token's scope would otherwise end the list halfway. Each dry run begins at its last key, so the board checks all keys and looks at
+// only one item.
 func (b *Board) checkLaterKeys(ctx context.Context, keys []string, command func(*boardpb.Selection) *boardpb.Command) error {
 	for part := range slices.Chunk(keys, maxSelectedKeys) {
 		_, err := b.Do(WithIdempotencyKey(ctx, ""), command(&boardpb.Selection{Keys: firstKeys(part), From: slices.Max(part), DryRun: true}))
@@ -202,6 +211,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		part := firstKeys(rest)
 		selection := &boardpb.Selection{Pattern: items.Pattern, Keys: part, Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun}
 		if len(rest) > len(part) && !items.DryRun {
+			// NextKey tells the board that another command follows, so that it holds claims back until then.
 			selection.NextKey = firstKeys(rest[len(part):])[0]
 		}
 		res, err := requireOK(b.Do(ctx, command(selection)))
@@ -227,6 +237,8 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		if items.Progress != nil {
 			items.Progress(total)
 		}
+		// The answer's Key says where the next command continues, and is empty once this part of the keys is done. Its Version is
+		// the revision that bounds the next command.
 		ctx, from, upToRev = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
 		if from == "" {
 			if rest = rest[len(part):]; len(rest) == 0 {

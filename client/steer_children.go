@@ -19,7 +19,8 @@ func (s Steered) ChildrenLeftKeys() []string {
 	return slices.DeleteFunc(s.childrenLeftKeys[:], func(key string) bool { return key == "" })
 }
 
-// cancelSelected accepts items that are cancelled already, if the caller wants their children cancelled.
+// cancelSelected cancels the selected items themselves. If the caller wants their children cancelled, it is no error that the items
+// are cancelled already.
 func (b *Board) cancelSelected(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	if opts.Children && slices.Equal(items.Statuses, []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_CANCELLED}) {
 		return Steered{}, nil
@@ -34,7 +35,8 @@ func (b *Board) cancelSelected(ctx context.Context, items Selection, opts Cancel
 // cancelChildren cancels the children of cancelled parents, then their children, and so on. A parent is cancelled before
 // its children are listed, so its job cannot add one afterwards. It returns the keys of all the children that it has met.
 func (b *Board) cancelChildren(ctx context.Context, parents []string, opts CancelOptions, total *Steered) ([]string, error) {
-	ctx = WithIdempotencyKey(ctx, "") // a repeat finds other children
+	// The caller's idempotency key is dropped, because a repeat of the call finds other children and so sends other commands.
+	ctx = WithIdempotencyKey(ctx, "")
 	met := map[string]bool{}
 	for len(parents) > 0 {
 		rows, err := b.leftBy(ctx, parents)
@@ -65,7 +67,8 @@ func (b *Board) cancelChildren(ctx context.Context, parents []string, opts Cance
 	return slices.Collect(maps.Keys(met)), nil
 }
 
-// addCancelledChildren adds those that an earlier call has cancelled, because their own children may be left.
+// addCancelledChildren adds to rows the children of parent that an earlier call has cancelled, because their own children may be
+// left.
 func (b *Board) addCancelledChildren(ctx context.Context, rows []*wirepb.AwaitedRow, parent string) ([]*wirepb.AwaitedRow, error) {
 	got, _, err := b.Get(ctx, parent, ReadOptions{})
 	if errors.Is(err, ErrNotFound) {
@@ -77,7 +80,8 @@ func (b *Board) addCancelledChildren(ctx context.Context, rows []*wirepb.Awaited
 	return append(rows, slices.DeleteFunc(children, func(row *wirepb.AwaitedRow) bool { return row.Status != "cancelled" })...), err
 }
 
-// countChildrenLeft returns no error, because the cancel has succeeded.
+// countChildrenLeft records in total what the cancelled parents leave behind. It returns no error, because the cancel itself has
+// succeeded. A failure only sets ChildrenUnknown.
 func (b *Board) countChildrenLeft(ctx context.Context, parents []string, total *Steered) {
 	rows, err := b.leftBy(ctx, parents)
 	left := map[string]bool{}
@@ -88,8 +92,8 @@ func (b *Board) countChildrenLeft(ctx context.Context, parents []string, total *
 	copy(total.childrenLeftKeys[:], slices.Sorted(maps.Keys(left)))
 }
 
-// leftBy lists the unfinished items that the cancelled ones among some keys and patterns have as children, or waited for.
-// Only the first may be a pattern.
+// leftBy lists the unfinished items that cancelled parents leave behind: their children, and the items that they waited for. Parents
+// that are not cancelled are ignored. The parents are keys, but the first may be a pattern.
 func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.AwaitedRow, error) {
 	switch len(parents) {
 	case 0:
@@ -97,7 +101,8 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 	case 1:
 		return b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parents[0])
 	}
-	rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, "**") // there may be thousands of parents
+	// There may be thousands of parents, so one listing for the whole board is filtered, instead of a read for each.
+	rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, "**")
 	sorted := slices.Sorted(slices.Values(parents))
 	return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
 		_, named := slices.BinarySearch(sorted, row.Parent)

@@ -14,10 +14,10 @@ import (
 
 // This file has the two forms of the model's tool bb_read that read no key: the trace of a record, and a message.
 
-// tracedRows is one page of a trace.
+// tracedRows is how many records one page of a trace has.
 const tracedRows = 50
 
-// readTrace is bb_read with trace. Each record is one line, so from_line turns the pages.
+// readTrace is bb_read with the option trace. Each record is one line, so the model pages through the trace with from_line.
 func readTrace(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
 	skip := uint32(min(max(in.FromLine, 1)-1, math.MaxInt32))
 	trace, _, err := box.b.Trace(ctx, in.Key, tracedRows, skip, box.reading())
@@ -27,7 +27,8 @@ func readTrace(ctx context.Context, box toolbox, in readInput) (*Observation, er
 	return &Observation{Outcome: "ok", Text: modeltext.Trace(trace, int(skip))}, nil
 }
 
-// readMessage is bb_read of msg:N, so that one tool reads whatever a search or a trace names.
+// readMessage is bb_read for a key of the form msg:N. With it, this one tool can read every reference that a search or a trace
+// shows.
 func readMessage(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
 	number, err := strconv.ParseUint(strings.TrimPrefix(in.Key, "msg:"), 10, 64)
 	if err != nil || number == 0 {

@@ -9,11 +9,11 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
-// ErrNeedsLoop tells a host that it ran a file tool without a loop, so that no retry by the model can succeed.
+// ErrNeedsLoop tells the program that hosts a model that it ran a file tool without a loop. No retry by the model can succeed.
 var ErrNeedsLoop = errors.New("this tool needs a loop")
 
-// ToolRefusal words a refusal, or any outcome but ok, for the model that called a tool. The text names
-// the tool to call next and no shell command. UseTool does this by itself; call it for tools of your own.
+// ToolRefusal puts a refusal, or any outcome but ok, into words for the model that called a tool. The text names the tool to call
+// next, and never a shell command. UseTool does this by itself; call ToolRefusal for tools of your own.
 func (b *Board) ToolRefusal(ctx context.Context, tool string, r *boardpb.Result) *Observation {
 	call := modeltext.Call{Tool: tool, Face: modeltext.FaceOf(ctx)}
 	if r.GetCode() == boardpb.Code_CODE_UNDECLARED_NAMESPACE {
@@ -28,6 +28,7 @@ func (b *Board) ToolRefusal(ctx context.Context, tool string, r *boardpb.Result)
 func observeRefusal(call modeltext.Call, r *boardpb.Result) *Observation {
 	seen := &Observation{Outcome: modeltext.Outcome(r), Text: modeltext.Refusal(call, r), Version: r.GetVersion()}
 	switch {
+	// An outcome, rather than a refusal, about a shared file refers to that file.
 	case r.GetFile() != nil && r.GetCode() == boardpb.Code_CODE_UNSPECIFIED:
 		seen.Ref = r.GetKey()
 	case r.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT:
@@ -52,7 +53,8 @@ func forTheModel(e *Error) bool {
 		boardpb.Code_CODE_NOT_INITIALIZED, boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_REQUEST_ID_REUSED:
 		return false
 	case boardpb.Code_CODE_NOT_ACTIVE:
-		return e.Result.File != nil // the model can do without file ids and stay
+		// The cluster lacks a feature. If that concerns file IDs, the model can go on without them.
+		return e.Result.File != nil
 	case boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_FORBIDDEN:
 		return e.Result.Loop == "" // otherwise the host named a loop that is unknown, or not its own
 	}

@@ -31,7 +31,8 @@ func bbSearch(ctx context.Context, box toolbox, in searchInput) (*Observation, e
 		q.Pattern += "**"
 	}
 	found, _, err := box.b.Find(ctx, q, box.reading())
-	// A model writes "findings" for all that is below it, as bb_list has taught it.
+	// A model writes "findings" when it means all keys below findings/, because that works in bb_list. So if a plain name matches
+	// nothing, search below it.
 	noSuchKey := err == nil && found.GetSearched() == 0 || refusesPattern(err)
 	if noSuchKey && q.Pattern != "" && !strings.Contains(q.Pattern, "*") {
 		q.Pattern += "/**"

@@ -11,10 +11,11 @@ import (
 
 // A model often names a source in its text, and forgets to cite it. The tools that write then add a note to their answer.
 
-// text has all places where a model may name a source in words.
+// text joins all fields of the input in which a model may mention a source.
 func (in writeInput) text() string { return in.Content + " " + in.Summary + " " + in.Source }
 
-// uncited points out the refs that a write names but does not cite. The write stands, so a failed read costs only the note.
+// uncited returns a note on the references that a write mentions but does not cite. The write has already succeeded, so a failed
+// read here costs only the note.
 func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
 	return w.Uncited(func(key string) uint64 {
 		page, _, _ := t.b.List(ctx, key, 1, "", ReadOptions{})

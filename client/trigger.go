@@ -9,9 +9,9 @@ import (
 )
 
 // AddTrigger makes the board post one item for each event that matches. Result.Key is the pattern of those items, for
-// [Board.Work]. Adding the same trigger again changes nothing, and another one of that name is ErrExists. From
-// feature level 5 on, a MaxDepth or StalledForMs other than 0 replaces that of the same trigger.
-// [Board.TriggerWarning] finds circles.
+// [Board.Work]. Adding the same trigger again changes nothing, and a different trigger with that name is ErrExists. From feature
+// level 5 on, adding it again with a MaxDepth or StalledForMs other than 0 replaces that setting. [Board.TriggerWarning] finds
+// triggers that fire each other in a circle.
 //
 // With a Schedule in place of On, the board posts one item for each due time. Adding it again changes its times. Its zone,
 // its value and a pause stay unless you give them. [Board.Triggers] tells its next times.
@@ -27,7 +27,7 @@ func (w writes) PauseSchedule(ctx context.Context, name string) (*boardpb.Result
 	return w.AddTrigger(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(true)}})
 }
 
-// ResumeSchedule lets a schedule post again, from its next time on. Those of a forked or restored board begin paused.
+// ResumeSchedule lets a schedule post again, from its next time on. The schedules of a forked or restored board begin paused.
 func (w writes) ResumeSchedule(ctx context.Context, name string) (*boardpb.Result, error) {
 	return w.AddTrigger(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(false)}})
 }
@@ -37,15 +37,15 @@ func (w writes) RemoveTrigger(ctx context.Context, name string) (*boardpb.Result
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerRemove{TriggerRemove: &boardpb.TriggerRemove{Name: name}}})
 }
 
-// Triggers lists the triggers by name. The pattern of one is stalled while its Stall has a Cause.
+// Triggers lists the triggers by name. If a trigger's Stall has a Cause, the items of the trigger's pattern are stalled.
 func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.TriggersAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Triggers{Triggers: &wirepb.TriggersQuery{}}})
 	return resp.GetTriggers(), at, err
 }
 
-// TriggerWarning is a sentence if the items of a trigger fire it again, directly or through other triggers, or if a queue rule
-// can hold up its notices of stalls, or if it is a paused schedule. Otherwise it is "".
-// It cannot know what the jobs of those items will write.
+// TriggerWarning returns a warning about a trigger, or "". It warns if the trigger's items fire it again, directly or through other
+// triggers, if a queue rule can hold up the items with which it reports stalls, or if it is a paused schedule. It cannot know what
+// the jobs of the trigger's items will write.
 func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error) {
 	list, _, err := b.Triggers(ctx, ReadOptions{})
 	return triggertext.Warning(list.GetTriggers(), name), err
@@ -73,9 +73,9 @@ func UnderItem(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, underItemKey{}, underItem{key: key})
 }
 
-// InJob says that the calls made with ctx come from the job of an item. A wait for a queue then does not wait for that item,
-// and whoever posted it may cancel what the job enqueues. The context of a [Lease] says so already. Unlike [UnderItem],
-// it is safe at every feature level.
+// InJob says that the calls made with ctx come from the job of an item. A wait for a queue then does not wait for that item, and
+// whoever posted the item may cancel what the job enqueues. The context of a [Lease] says so already. Unlike [UnderItem], InJob is
+// safe at every feature level.
 func InJob(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, jobKey{}, underItem{key: key})
 }
@@ -104,8 +104,8 @@ func (b *Board) isSameBoard(other *Board) bool {
 	return other.name == b.name && (b.Incarnation() == "" || b.Incarnation() == other.Incarnation())
 }
 
-// underLeases returns the context of a job that holds these leases. For the depth of triggers it names the item with
-// the least depth, as the board does for a loop that holds several.
+// underLeases returns the context of a job that holds these leases. Items that the job's writes trigger count their depth from the
+// lease with the least Depth, as the board does for a loop that holds several.
 func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 	first := leases[0]
 	for _, l := range leases {
@@ -113,7 +113,8 @@ func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 			first = l
 		}
 	}
-	if len(leases) == 1 && first.claimed.GetVersion() > 0 { // a key without a value is a lock
+	// A key without a value, whose version is 0, serves as a lock and has no job.
+	if len(leases) == 1 && first.claimed.GetVersion() > 0 {
 		ctx = context.WithValue(ctx, jobKey{}, underItem{first.Key(), first.loop.b, first})
 	} else if len(leases) > 1 {
 		ctx = context.WithValue(ctx, batchKey{}, true)
@@ -124,7 +125,8 @@ func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 	return context.WithValue(ctx, underItemKey{}, underItem{key: first.Key(), board: first.loop.b})
 }
 
-// itemBehind is the item that ctx names, for a command that can fire a trigger or make an item run without naming a lease.
+// itemBehind returns the item that ctx carries from UnderItem, if the board needs it to track the depth of triggers. It does for a
+// command that can fire a trigger or make an item run, and that carries no lease. Otherwise itemBehind returns "".
 func (b *Board) itemBehind(ctx context.Context, cmd *boardpb.Command) string {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Txn, *boardpb.Command_Enqueue, *boardpb.Command_Invalidate,

@@ -45,10 +45,11 @@ const (
 // closingTime bounds the command that ends a lease after its work is over. It is long enough for several elections.
 const closingTime = time.Minute
 
-// Finish ends the work on an item as Board.Work does when its function returns done and failure. It
-// completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, postpones
-// it for one that RetryAfter made, or gives it back for one that wraps ErrStopWork. An attempt that is over its
-// time limit fails, whatever it returned. Finish sends nothing once ctx has ended, and only the log if the item is known to be cancelled.
+// Finish ends the work on an item as Board.Work does with the results of its function, here given as done and failure. Without a
+// failure, it completes the item. It parks the item for a Permanent failure, postpones it for one that RetryAfter made, and gives it
+// back for one that wraps ErrStopWork. Any other failure fails the item, which is free again after retryAfter. An attempt that is
+// over its time limit fails, whatever it returned. Finish sends nothing once ctx has ended, and only the log if the item is known to
+// be cancelled.
 //
 // The Result answers the command that ended the lease; it is nil if none did. The error is the first
 // refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
@@ -70,16 +71,18 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	key := stringFrom(ctx, identityKey)
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
-		// The board remembers a refusal too, so the command that follows needs another idempotency key. It branches off,
-		// because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so that
-		// the next command is refused too: the item must not be failed for the caller's mistake.
+		// The board remembers a refusal too, so the command that follows needs another idempotency key. The new key comes from
+		// subkey.Branch, because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so
+		// that the next command is refused too: the item must not be failed for the caller's mistake.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
 			key = subkey.Branch(key, "refused")
 			w.working = WithIdempotencyKey(ctx, key)
 		}
 		if refused == nil {
 			res = got
-		} else if err == nil && (postpones || !featurePark.missingIn(refused)) { // an item that cannot be parked is failed, which is no error
+			// Keep the first refusal. But if a cluster is too old to park the item, the item is failed instead, which is no error. The
+			// same refusal of a postponement is an error.
+		} else if err == nil && (postpones || !featurePark.missingIn(refused)) {
 			err = refused
 		}
 	}
@@ -87,16 +90,20 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	return ended, res, err
 }
 
-// finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
+// finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one. holding is the
+// parent of that next lease's context.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
 	defer lease.endLog()
-	if errors.Is(err, ErrStopWork) { // a step's fault must not hide it
+	// This is checked here and again below, because endSteps may replace err with the error of a step.
+	if errors.Is(err, ErrStopWork) {
 		w.stop(err)
 	}
-	if ended, waits := w.suspension(lease, err); waits { // its error is no failure to log
+	// A wait has suspended the job, so its error is no failure and is not logged.
+	if ended, waits := w.suspension(lease, err); waits {
 		return ended, nil
 	}
 	err = w.postponeIfBlameless(lease, w.endSteps(lease, err))
+	// Save the error's text if it will not become the reason of a failure, or is too long for one.
 	if err != nil && w.givesNoReason(lease, err) {
 		lease.preserveCause(err)
 	} else if w.needsLog(lease, err) {
@@ -105,6 +112,7 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if errors.Is(err, ErrStopWork) {
 		w.stop(err)
 	}
+	// The attempt has been ended already, for example by another process.
 	if ended := lease.elsewhere.Load(); ended != nil {
 		return *ended, nil
 	}
@@ -122,8 +130,10 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 // change the outcome, and only adds to the reason.
 func (w *worker) endIfCancelledOrOverdue(lease *Lease, err error) (_ Attempt, over bool) {
 	switch e := lease.Ended(); {
-	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
+	// The time is up by this client's clock. The board may need another second to notice, so the worker fails the item itself.
+	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock:
 		return w.fail(lease, lease.overdueWith(err)), true
+	// lossError is plain ErrLost for every cause but two: the board has cancelled the item, or has enforced the time limit.
 	case lossError(e.Cause) != ErrLost:
 		return w.lookUp(lease, lossError(e.Cause)), true
 	}
@@ -136,9 +146,12 @@ func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
+	// The lease is lost. The exception is a lease that has run out only by this client's clock while the error is no fault of the
+	// item, as in an outage. The board may still accept that lease, so the cases below apply.
 	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.expiredLocally() || !blameless(err)):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
-			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
+			// A renewal found the lease ended, but not why. A process that the function started may have ended it.
+			return w.lookUp(lease, err)
 		}
 		return lease.attemptWith(AttemptLost, err)
 	case postpones:
@@ -153,9 +166,9 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 	return Attempt{Key: l.Key(), Number: l.Attempt(), Outcome: outcome, Err: err}
 }
 
-// complete hands in a result, even if the lease seems lost, because the board decides that. Unless the
-// worker drains or takes batches, the same command claims the next item. If that claim is refused, the slot's
-// own next claim meets the refusal again and deals with it.
+// complete hands in a result, even if the lease seems lost, because the board decides that. The same command claims the next item,
+// unless the worker is stopping, takes batches, or opens a loop for each item. A refusal of that claim is ignored here: the worker's
+// next ordinary claim meets it again and deals with it.
 func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
 	send := func(ctx context.Context) (res *boardpb.Result, err error) {
 		if err := checkResultSize(done.Result); err != nil {
@@ -182,7 +195,9 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 
 // mayHaveEnded tells whether the lease may be over although the command that was to end it returned err.
 func (l *Lease) mayHaveEnded(err error) bool {
-	_, over := overBy(err) // another goroutine may have heard of it first, and be about to end the context
+	// err itself may say so before the context ends, if another goroutine has heard of the end first and is about to end the
+	// context.
+	_, over := overBy(err)
 	return over || l.Context().Err() != nil || survivable(err)
 }
 
@@ -222,12 +237,14 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	}
 	res, err := w.sendFailure(lease, cause, pause, false)
 	if err != nil {
-		if cause.Error() != lease.overdue().Error() { // the board says that itself
+		// The board records an exceeded time limit itself. Any other cause would be lost with the failed command, so it is saved.
+		if cause.Error() != lease.overdue().Error() {
 			lease.preserveCause(cause)
 		}
 		return w.lookUp(lease, err)
 	}
-	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts, or at the end of RetryFor
+	// The board may have parked the item by itself, for the namespace's max_attempts or at the end of RetryFor.
+	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED {
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
@@ -235,7 +252,8 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
 			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
 			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}
-		if w.opts.UntilEmpty { // the queue would never be empty
+		// The worker stops, because this item would keep the queue from ever being empty.
+		if w.opts.UntilEmpty {
 			w.stop(err)
 		} else {
 			w.report(err)
@@ -260,8 +278,8 @@ func (w *worker) sendFailure(lease *Lease, cause error, pause time.Duration, par
 // rejectedReason stands in for a reason that a node's hook does not accept.
 const rejectedReason = "a hook rejected the reason; see the worker's log"
 
-// insistWithReason is insist for a failure. It must get through even if its reason does not, or the item
-// would stay held until its lease ran out, and would never be parked.
+// insistWithReason is insist for a command that carries the reason of a failure. If a hook rejects the reason, the command is sent
+// again with rejectedReason. Otherwise the item would stay held until its lease ran out, and would never be parked.
 func (w *worker) insistWithReason(lease *Lease, cause error, send func(context.Context, string) (*boardpb.Result, error)) error {
 	reason := w.b.c.wordsOf(cause)
 	if len(reason) > maxReason {
@@ -285,6 +303,7 @@ func (w *worker) giveBack(lease *Lease, cause error) Attempt {
 // Giving up earlier would throw finished work away.
 func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
 	for n := 0; ; n++ {
+		// A worker that is stopping makes only one more try.
 		last := w.claiming.Err() != nil
 		ctx, cancel := w.closingContext()
 		res, err := lenient(send(ctx))
@@ -322,7 +341,7 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 	return lease.attemptWith(AttemptLost, err)
 }
 
-// attemptIn tells how a key's record says that this lease ended, unless it was lost or the record does not say.
+// attemptIn reads from a key's record how this lease ended. known is false if the lease was lost, or if the record does not say.
 func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 	for _, p := range record.GetPrevious() {
 		if p.Generation != l.Generation() {
@@ -363,7 +382,7 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 	return Attempt{}, false
 }
 
-// explained is one of this package's errors in the words of the board, if it has any.
+// explained is one of this package's errors with the board's own text for it. Without such a text, it reads as the error does.
 type explained struct {
 	reason string
 	kind   error

@@ -30,6 +30,8 @@ func isPermanent(err error) bool {
 	if refused, is := errors.AsType[*Error](err); is && leaseinfo.RefusesChildForGood(refused.Result) {
 		permanent = true
 	}
+	// A sharedError is the one error that a batch function returned for several items. It does not say which item is bad, so it
+	// parks none.
 	_, shared := errors.AsType[sharedError](err)
 	return permanent && !shared
 }
@@ -56,8 +58,9 @@ func resultTooLarge(lease *Lease, refused *Error) error {
 		Field: res.Field, Got: res.Got, Limit: res.Limit, Message: res.Message, Hint: nextstep.AfterLargeResult(lease.loop.b.name, lease.Key())}}))
 }
 
-// limitToSend is the attempt limit of the worker's next claim. Below feature level 3 the cluster refuses
-// one, and the worker only parks what it fails itself. The level may rise while it runs.
+// limitToSend is the attempt limit for the worker's next claim. It is 0 for a while after the cluster has refused such a limit, as
+// it does below feature level 3. The worker then parks only the items that it fails itself. It tries the limit again later, because
+// the level may rise.
 func (w *worker) limitToSend() uint32 {
 	if w.features.lacks(featureAttemptLimit) {
 		return 0

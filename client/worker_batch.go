@@ -10,13 +10,13 @@ import (
 )
 
 // WorkBatch is Work for a function that takes up to size items at once, such as one call of a model for
-// many prompts. Each of opts.Concurrency slots holds at most size items. It takes what is ready, and does
-// not wait for a batch to fill. An item that has had an attempt comes alone, so that one item which breaks
-// every call does not use up the attempts of the others.
+// many prompts. Up to opts.Concurrency calls of fn run at once, each with at most size items. A batch takes what is ready, and does
+// not wait until it is full. An item that has had an attempt comes alone, so that one item which breaks every call does not use up
+// the attempts of the others.
 //
-// fn returns a result for each item, in any order, and each is treated as Work treats its function's.
-// fn's error stands for the items that have no result. Without an error, such an item fails and says so.
-// With RetryFor, a Permanent error that stands for several items only fails them, because it does not say which is bad.
+// fn returns a result for each item, in any order. Each result is treated as Work treats the result of its function. An item without
+// a result gets fn's error, or else fails with the reason that it had no result. With RetryFor, a Permanent error that applies to
+// several items fails them instead of parking them, because it does not say which item is bad.
 //
 // Each lease's Context ends when that item is lost, cancelled or out of time. fn's own context ends when
 // this has happened to all of them, or when the work is aborted. OnItem and OnProgress count items, and
@@ -48,7 +48,8 @@ var errNoResult = errors.New("the work function returned no result for this item
 // after theirs. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
 func (w *worker) attemptBatch(leases []*Lease) {
 	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
-		defer w.attemptTogether(leases[last:]) // after a panic the worker has stopped, so this gives it back
+		// After a panic in the first call, the worker has stopped, so this call only gives the item back.
+		defer w.attemptTogether(leases[last:])
 		leases = leases[:last]
 	}
 	w.attemptTogether(leases)
@@ -65,6 +66,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	w.attemptsBegan(len(leases))
 	ctx, release := w.batchContext(leases)
 	defer release()
+	// returned stays false if the function panics or exits its goroutine.
 	returned := false
 	defer func() {
 		if !returned {
@@ -104,6 +106,7 @@ func (w *worker) batchContext(leases []*Lease) (_ context.Context, release func(
 	go func() {
 		var cause error
 		for _, lease := range leases {
+			// Once there is a cause, skip the leases that ended before it, so that the cause is that of the last lease to end.
 			if lease.Context().Err() != nil && cause != nil {
 				continue
 			}

@@ -29,9 +29,9 @@ func checkBatchSize(n int) error {
 		Message: fmt.Sprintf("a batch of %d items", n), Hint: fmt.Sprintf("use 1 to %d", MaxBatch)}}
 }
 
-// DoBatch is Do for the steps of a work batch. It runs them in order under a loop, and returns a Result for
-// each, which carries the refusal or the code unavailable if there is one. It looks after no grant: workers
-// use [Loop.ClaimBatch] and [Loop.FinishBatch].
+// DoBatch is Do for the steps of a work batch. It runs them in order under a loop, and returns a Result for each. If a step is
+// refused or gets no answer, its Result says so. DoBatch does not renew the leases that it is granted, so workers use
+// [Loop.ClaimBatch] and [Loop.FinishBatch] instead.
 //
 // The steps take one commit if they fit into one command. If the board refuses that as a whole, as it does
 // below feature level 3, they go one by one. A retry under the same WithIdempotencyKey gets the same answers.
@@ -57,19 +57,25 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 		return b.submitKeyed(ctx, cmd)
 	}
 	ans, err := b.sendBatch(keys.next(ctx), steps, send)
+	// metRetry says that a claim which was sent alone has got an item that is past its first attempt.
 	metRetry := false
 	for i, step := range steps {
 		switch {
 		case err == nil:
 			results = append(results, ans.step(i).result)
+		// The batch has failed as a whole. In the cases below, the steps go one by one instead.
 		case !errors.Is(err, errOneByOne):
 			results = append(results, resultOf(err))
+		// The previous step got an answer after which nothing more may be sent.
 		case i > 0 && unsent(results[i-1]) != nil:
 			return results
+		// A retried item must run alone, so a claim that would join it is refused, as the board does within a batch.
 		case metRetry && step.GetJoins() && step.GetClaimNext() != nil:
 			results = append(results, boardpb.RunsAlone(step.GetClaimNext().Pattern))
+		// The same claim has just got nothing. Its answer is copied, so that a poll of an empty queue does not cost a commit for
+		// each claim.
 		case i > 0 && results[i-1].Outcome != boardpb.Outcome_OUTCOME_OK && sameClaim(step, steps[i-1]):
-			same := proto.CloneOf(results[i-1]) // a poll of an empty queue must not cost a commit for each claim
+			same := proto.CloneOf(results[i-1])
 			same.Ended = nil
 			results = append(results, same)
 		default:
@@ -84,6 +90,7 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 		}
 	}
 	if err == nil {
+		// The answer to the batch lists the leases that the loop has lost. The first step's Result passes that on.
 		results[0].Ended = append(results[0].Ended, ans.result.Ended...)
 	}
 	return results
@@ -93,7 +100,8 @@ func sameClaim(a, b *boardpb.WorkStep) bool {
 	return a.GetClaimNext() != nil && a.GetLoop() == b.GetLoop() && proto.Equal(a.GetClaimNext(), b.GetClaimNext())
 }
 
-// unsent returns the answer for the steps behind one that was answered with res, or nil if they can be sent.
+// unsent decides whether more steps may follow a step that was answered with res. If so, it returns nil. Otherwise it returns the
+// answer that the remaining steps get without being sent.
 func unsent(res *boardpb.Result) *boardpb.Result {
 	switch res.Code {
 	case boardpb.Code_CODE_UNAVAILABLE:
@@ -137,7 +145,8 @@ func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	return steps
 }
 
-// cutBeforeJoined moves a cut back so that joined claims stay together, because Joins applies only within one command.
+// cutBeforeJoined moves the index at which steps are cut back to the start of a run of claims with Joins. They must stay together,
+// because Joins applies only within one command. If the run begins at the first step, the cut stays.
 func cutBeforeJoined(steps []*boardpb.WorkStep, cut int) int {
 	start := cut
 	for start > 0 && steps[start].GetJoins() {
@@ -151,14 +160,16 @@ var errOneByOne = errors.New("the steps have to go one by one")
 
 // sendBatch sends steps that fit into one command. Without an error, the answer has a Result for each.
 func (b *Board) sendBatch(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
-	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
+	// Under the caller's idempotency key, the batch is sent anyway, because a retry must find the answer of its first try.
+	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" {
 		return answer{}, errOneByOne
 	}
 	ans, err := send(ctx, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: steps}}})
 	return ans, b.judgeBatch(ans, err, len(steps))
 }
 
-// judgeBatch returns nil if a batch of n steps ran, errOneByOne if they may fare better alone, and otherwise the error of them all.
+// judgeBatch returns nil if a batch of n steps ran, errOneByOne if the steps may fare better alone, and otherwise the error that
+// applies to all of them.
 func (b *Board) judgeBatch(ans answer, err error, n int) error {
 	if err == nil {
 		if ans.result.Outcome == boardpb.Outcome_OUTCOME_OK {

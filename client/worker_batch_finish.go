@@ -10,8 +10,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// ItemResult is what became of one item of a batch. Without an Err, the item is completed with Done. Err
-// is read as the error of Board.Work's function is, so it may come from Permanent or RetryAfter.
+// ItemResult is what became of one item of a batch. Without an Err, the item is completed with Done. Err is treated like the error
+// of a function of Board.Work, so it may come from Permanent or RetryAfter.
 type ItemResult struct {
 	Lease *Lease
 	Done  Done
@@ -77,9 +77,9 @@ type ticket struct {
 	err      error
 }
 
-// endInOneBatch runs end for all leases side by side. It collects the first command with which each ends its lease,
-// and sends those as one work batch. So every item goes through the same code as a single one, and sends alone whatever
-// has to follow, such as the failure after a refused result.
+// endInOneBatch runs the function end for all leases in parallel. It collects the first command with which each call ends its lease,
+// and sends those as one work batch. So every item goes through the same code as a single item does. Any further command, such as
+// the failure after a refused result, is sent alone.
 func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
 	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))
 	var undecided, running sync.WaitGroup
@@ -87,12 +87,14 @@ func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardp
 	taken := undecided.Done
 	for i, lease := range leases {
 		tickets[i] = ticket{taken: taken, answered: make(chan struct{})}
-		if !lease.ticket.CompareAndSwap(nil, &tickets[i]) { // another batch ends it too, and waits for its own ticket
+		// If the lease has a ticket already, another batch is ending it too, so this batch does not wait for its command.
+		if !lease.ticket.CompareAndSwap(nil, &tickets[i]) {
 			taken()
 		}
 		running.Go(func() {
 			growStack(i)
 			attempts[i] = end(i)
+			// The ticket is unused, so this item needed no command.
 			if lease.ticket.CompareAndSwap(&tickets[i], nil) {
 				taken()
 			}
@@ -122,8 +124,8 @@ func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardp
 	return attempts
 }
 
-// growStack gives a new goroutine the stack that ending a lease needs, while there is next to nothing to copy.
-// Growing it a dozen calls deep would take a tenth of a batch worker's time. The index keeps the compiler from dropping the array.
+// growStack gives a new goroutine the stack that is needed to end a lease, while the stack is still small and cheap to copy. Growing
+// it a dozen calls deep would take a tenth of a batch worker's time. The index keeps the compiler from dropping the array.
 //
 //go:noinline
 func growStack(i int) byte {

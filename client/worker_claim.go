@@ -8,11 +8,11 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one
-// waits on the board, and the others wait for its turn. The board may also pass a worker or a slot over: it then has ready
-// items, but leaves them to others, for example after failures, and says when to ask again.
+// A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one waits on the
+// board, and the others wait to take its place. The board may also pass over a worker or a slot: it then has ready items but leaves
+// them to others, for example after failures, and says when to ask again.
 
-// next claims the next item or batch, and waits if no item is ready.
+// next claims the next item or batch, and waits if no item is ready. holding is the parent of the leases' contexts.
 func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 	// Only one slot claims at first. Its answer shows how large the items are, and so how many claims the link can carry.
 	if !concurrent.Closed(w.started) {
@@ -24,12 +24,13 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 			return nil, w.claiming.Err()
 		}
 	}
-	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch,
-	// so this slot then skips its first claim.
+	// A slot that waits on the board is granted one item, and then claims more to fill its batch. A claim in between would split
+	// that batch. So if another slot is waiting, a batch worker's slot yields: it skips its first claim.
 	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
 		var pause claimPause
 		if !yields {
-			// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
+			// If the worker stops, a claim that is under way still waits a little for its answer. Otherwise its item would lose an
+			// attempt.
 			ctx, cancel := outlast(w.claiming, partingTime)
 			leases, passed, err := w.claim(ctx, holding, loop, 0)
 			cancel()
@@ -56,6 +57,7 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 				err = w.b.c.rest(w.claiming, time.Until(pause.until))
 			}
 			return leases, err
+		// Another slot has found ready items, so this one claims again at once.
 		case <-w.burst:
 		case <-w.claiming.Done():
 		}
@@ -69,7 +71,8 @@ type claimPause struct {
 	ofSlot bool
 }
 
-// waitForItems is for the slot that has taken the turn to wait. It polls while the board passes the worker over.
+// waitForItems waits on the board for items, and then gives up the slot's turn to wait. While the board passes over the whole
+// worker, it pauses and asks again.
 func (w *worker) waitForItems(holding context.Context, loop *Loop, pause claimPause) (leases []*Lease, _ claimPause, err error) {
 	defer w.waiting.give()
 	for {
@@ -84,6 +87,7 @@ func (w *worker) waitForItems(holding context.Context, loop *Loop, pause claimPa
 			awaitedIn(w.claiming).begin(res)
 		}), holding, loop, itemWait)
 		switch {
+		// Only this slot is passed over. It returns, so that another slot can wait in its place.
 		case pause.ofSlot:
 		case !pause.until.IsZero():
 			continue
@@ -96,14 +100,16 @@ func (w *worker) waitForItems(holding context.Context, loop *Loop, pause claimPa
 	}
 }
 
-// A worker that is passed over asks again before a long pause is over, because the better worker may leave.
+// These bound the pause of a worker that is passed over. It asks again before a longer pause is over, because the worker that the
+// board prefers may leave.
 const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 
 // claim asks for an item or a batch. The pause is empty unless the board passes the worker over.
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	op := w.claimOp()
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
-	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) { // a time limit has no fallback
+	// With a time limit, the refusal stands, because that needs the same feature level and has no fallback.
+	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) {
 		w.features.noteMissing(featureAttemptLimit)
 		return w.claim(ctx, holding, loop, wait)
 	}
@@ -125,8 +131,8 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 	return nil, claimPause{time.Now().Add(wait), slotPaused || res.Field == boardpb.FieldLeftToOtherSlots}, nil
 }
 
-// burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all
-// slots in a few commits, and items that trickle in wake none.
+// burstFanOut is how many idle slots a slot wakes when it finds an item without waiting. A burst of items thus fills all slots in a
+// few commits, whereas items that trickle in wake none.
 const burstFanOut = 4
 
 func (w *worker) wakeIdleSlots() {

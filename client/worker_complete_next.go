@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// NextOptions of Lease.CompleteAndClaimNext.
+// NextOptions are the options of Lease.CompleteAndClaimNext.
 type NextOptions struct {
 	Duration time.Duration // of the next lease; 0: the namespace's default
 	Timeout  time.Duration // bounds the call; 0: Config.Timeout, or the deadline of ctx
@@ -21,14 +21,14 @@ type NextOptions struct {
 // claims that wait are served before it.
 //
 // The Result and the error are those of the completion, and a refused completion claims nothing. After
-// an accepted one, Results[0] is the answer to the claim. The Lease is nil if that is the outcome timeout
-// or a refusal; the item is done all the same.
+// an accepted one, Results[0] is the answer to the claim. The Lease is nil if the claim has the outcome timeout or is refused; the
+// item is done all the same.
 //
 // As in Loop.Claim, ctx is the context of the next item's work. Do not pass this lease's Context, which
 // ends with the completion. If the outcome is unknown, the client finds out and gives the next item back.
 //
 // Many calls of one Board at the same time share a commit, and each keeps its own answer.
-// Below feature level 2 it sends two commands. Under WithIdempotencyKey it cannot, and returns ErrNotActive.
+// Below feature level 2 it sends two commands. One key of WithIdempotencyKey cannot cover both, so it then returns ErrNotActive.
 func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
 	l.noteResult(done)
 	work := ctx
@@ -43,6 +43,7 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
 		return next, res, err
 	}
+	// The completion has succeeded, but no claim came with it, so the claim is sent separately.
 	next, claimed, err := l.loop.claim(ctx, work, ClaimOptions{}, claimNextCommand(claim))
 	if err != nil {
 		claimed = resultOf(err)
@@ -51,17 +52,19 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 	return next, res, nil
 }
 
-// completeWith completes the item and claims for work in the same command. If the cluster cannot do
-// that, it only completes, and the Result has no Results.
+// completeWith completes the item and claims the next one in the same command. work is the parent of the next lease's context. If
+// the cluster cannot do both at once, completeWith only completes, and the Result has no Results.
 func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
 	b, ownKey := l.loop.b, stringFrom(ctx, identityKey) != ""
 	if ownKey || !b.features.lacks(featureCompleteAndClaim) {
 		next, res, err = l.completeAndClaim(ctx, work, done, claim)
-		// At the limit of idempotency keys, an attached loop may still complete.
+		// Fall back to a plain completion if the cluster lacks the feature, or if the board is at its limit of idempotency keys,
+		// where an attached loop may still complete. A caller with its own idempotency key gets no fallback.
 		if ownKey || !featureCompleteAndClaim.missingIn(err) && !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
-		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused a limit
+		// Remember the refusal, unless the cluster may only have refused the claim's attempt limit or time limit.
+		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) {
 			b.features.noteMissing(featureCompleteAndClaim)
 		}
 	}
