@@ -9,16 +9,17 @@ import (
 // A node that replays its log, or catches up, gets many entries at once and has an idle core. Decoding a command,
 // checking its form and hashing its body need no state, so a second goroutine does that ahead of the one that applies.
 
+// Entries are decoded ahead only if a call of ApplyBatch reaches both of these minimums.
 const (
-	aheadEntries = 4        // decode ahead only for so many entries; a follower that keeps up gets fewer at once
-	aheadBytes   = 16 << 10 // and so many bytes; less would be applied before the second goroutine has started
+	aheadEntries = 4        // a follower that keeps up with the leader gets fewer entries at once
+	aheadBytes   = 16 << 10 // fewer bytes would be applied before the second goroutine has started
 )
 
-// prepared is what is known of a command before its turn. The zero value knows nothing.
+// prepared is what was worked out for a command before it is applied. The zero value means that nothing was.
 type prepared struct {
 	command *boardpb.Command
-	hash    [16]byte // of its body, if it has an identity
-	level   uint32   // for which that hash holds
+	hash    [16]byte // of the command's body, if it has a sequence number or an idempotency key
+	level   uint32   // the feature level under which hash was computed
 	passed  bool     // board.Check has accepted it
 }
 
@@ -35,8 +36,8 @@ type lookahead struct {
 	hasher  state.BodyHasher
 }
 
-// start sends one prepared entry for the data of each log entry, which is nil if it holds no commands. The caller must
-// receive and release them all.
+// start prepares the log entries in the background, and sends one preparedEntry for each. An element of logs is the data of
+// an entry, or nil if that entry holds no commands. The caller must receive and release all prepared entries.
 func (a *lookahead) start(logs [][]byte, level uint32) <-chan *preparedEntry {
 	a.hasher.Level = level
 	for len(a.entries) < len(logs) {
@@ -55,7 +56,9 @@ func (a *lookahead) start(logs [][]byte, level uint32) <-chan *preparedEntry {
 }
 
 func (e *preparedEntry) prepare(data []byte, hasher *state.BodyHasher) {
-	defer func() { _ = recover() }() // such a command stays unprepared, and panics again when applied, which refuses it
+	// A command that causes a panic stays unprepared. It panics again when it is applied, and the state machine then refuses
+	// it.
+	defer func() { _ = recover() }()
 	batch, err := e.decoder.decode(data)
 	if err != nil {
 		return

@@ -12,7 +12,9 @@ import (
 
 // This file decodes a WorkBatch by hand, into memory that is used again for the next log entry, because batches are the
 // most frequent command of a busy queue. The numbers are those of the fields in board.proto. Whatever the fast path does
-// not know goes to proto.Unmarshal.
+// not know goes to proto.Unmarshal. A function here returns false for such input.
+//
+// A WorkBatch carries many completions and claims of one worker. Each of them is called a step.
 
 // workBatchSlot is the memory of a WorkBatch.
 type workBatchSlot struct {
@@ -20,7 +22,8 @@ type workBatchSlot struct {
 	batch boardpb.WorkBatch
 }
 
-// stepSlot is the memory of one step of a WorkBatch. A step that only claims uses the memory of the claim in done.
+// stepSlot is the memory of one step of a WorkBatch. The field done has room for a completion and for the claim that
+// follows it. A step that only claims uses that same room.
 type stepSlot struct {
 	step       boardpb.WorkStep
 	opComplete boardpb.WorkStep_Complete
@@ -28,12 +31,12 @@ type stepSlot struct {
 	done       completion
 }
 
-// stepDecoder holds the memory of the steps of an entry, and the ids of the loops that were named lately.
+// stepDecoder holds the memory of the steps of an entry, and the ids of the loops (sessions) that were named lately.
 type stepDecoder struct {
-	room  []*stepSlot
+	room  []*stepSlot         // all allocated slots; the first len(list) are in use
 	list  []*boardpb.WorkStep // the steps in use; each batch has a part of it
 	loops map[string]string
-	keys  state.Texts // of completions: the state has its own copy of those
+	keys  state.Texts // allocates the keys of completions, which are short-lived because the state copies them
 }
 
 // loopsKept bounds the ids that a stepDecoder remembers.
@@ -46,10 +49,12 @@ func (d *stepDecoder) batch(b []byte, to *workBatchSlot) bool {
 		if !ok || !f.is(1, protowire.BytesType) || len(d.list)-first == boardpb.MaxWorkSteps {
 			return false
 		}
+		// Move on to the next field, and allocate a slot if all are in use.
 		if b = rest; len(d.list) == len(d.room) {
 			d.room = append(d.room, new(stepSlot))
 		}
 		s := d.room[len(d.list)]
+		// Decode the step by hand, or else with proto.Unmarshal.
 		if d.list = append(d.list, &s.step); !d.step(f.bytes, s) && proto.Unmarshal(f.bytes, &s.step) != nil {
 			return false
 		}
@@ -77,7 +82,7 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 	})
 }
 
-// loop decodes a loop's id. It caches the strings, because each slot of a worker repeats its id in every command or
+// loop decodes a loop's id. It caches the strings, because a worker sends the same ids in every command or
 // batch.
 func (d *stepDecoder) loop(b []byte) (string, bool) {
 	if id, known := d.loops[string(b)]; known {
@@ -93,7 +98,7 @@ func (d *stepDecoder) loop(b []byte) (string, bool) {
 	return id, ok
 }
 
-// release takes back the steps of the last entry.
+// release clears the steps of the last entry for reuse. It keeps the memory of at most slotsKept steps.
 func (d *stepDecoder) release() {
 	for _, s := range d.room[:len(d.list)] {
 		*s = stepSlot{done: completion{pattern: s.done.pattern}}

@@ -11,14 +11,16 @@ import (
 	"raftboard/fsm/state"
 )
 
-// postDecoder reads the two commands that post many items: an Enqueue, and a txn of sets. It uses the memory
-// of their members again in the next entry.
+// postDecoder decodes by hand the two commands that post many items: an Enqueue, and a txn of sets. It reuses the memory of
+// the items and sets for the next log entry. Field numbers in this file are those of board.proto. An item or a set that the
+// fast path does not know goes to proto.Unmarshal.
 type postDecoder struct {
 	items reused[boardpb.Item]
 	sets  reused[setSlot]
-	keys  state.Texts // the state makes its own copy of a key
+	keys  state.Texts // allocates the items' keys, which are short-lived because the state copies them
 }
 
+// setSlot is the memory of one set in a txn: op points to arm, which points to set.
 type setSlot struct {
 	op  boardpb.TxnOp
 	arm boardpb.TxnOp_Set
@@ -53,12 +55,13 @@ func (d *postDecoder) release() {
 	d.sets.release()
 }
 
-// eachMember decodes the message b into to, except for the repeated field num, whose elements it passes to take.
+// eachMember decodes the bytes b into a message, except for the repeated field with the number num. It passes each element
+// of that field to take instead. It returns false if b is malformed, or if take returns false.
 func eachMember(b []byte, num protowire.Number, to proto.Message, take func([]byte) bool) bool {
 	for len(b) > 0 {
 		f, rest, ok := next(b)
 		switch {
-		case !ok:
+		case !ok: // b is malformed
 		case f.is(num, protowire.BytesType):
 			ok = take(f.bytes)
 		default:

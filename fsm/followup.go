@@ -12,16 +12,17 @@ import (
 // a follow-up and done in later entries. A board with follow-ups is "unsettled": some statuses of its items are out of
 // date, so its claims wait. This file does that deferred work.
 
-// settleShare is the part of an entry's work budget that one command or tick gives to follow-ups. The rest is
+// One command or tick gives 1/settleShare of an entry's work budget to follow-ups. The rest is
 // for the commands behind it, which may be of other boards.
 const settleShare = 2
 
-// steeringShare divides that part again for a cancel, retry or edit of many items, which leaves room for about one step.
-// Such a command fills entry after entry for seconds, and each write to another board waits for one or two of them.
+// steeringShare divides that part again while a board carries on with a cancel, retry or edit of many items ("steering").
+// What remains is enough for about one commit. Such a command fills entry after entry for seconds, and each write to another
+// board waits for one or two of those entries.
 const steeringShare = 8
 
-// settleAll works on the follow-ups of all unsettled boards in a tick. Each entry begins with another board, so none
-// starves.
+// settleAll works on the follow-ups of all unsettled boards in a tick. Each entry begins with a different board, so none
+// starves. Afterwards it resumes the triggers that still have items to post.
 func (m *machine) settleAll() {
 	names, work := m.state.UnsettledBoards(), m.state.Budget()
 	work.Within(work.Whole()/settleShare, func() {
@@ -47,8 +48,9 @@ func (m *machine) resumeTriggers(name string) {
 	}
 }
 
-// removeCrowdedOut frees room on the boards that are near a limit. It removes items that retention had spared only
-// because there was room.
+// removeCrowdedOut frees room on the boards that are near a limit. Retention (keep_done) keeps a done item for longer if a
+// later item will get its files, but only while there is room. removeCrowdedOut removes such items. If upload is not nil, it
+// makes room for that upload too.
 func (m *machine) removeCrowdedOut(upload *boardpb.UploadBegin) {
 	for name, key := m.state.CrowdedOut(upload); key != "" && !m.state.Budget().Spent(); name, key = m.state.CrowdedOut(upload) {
 		x := m.state.BeginTxn(name, nil)
@@ -57,8 +59,8 @@ func (m *machine) removeCrowdedOut(upload *boardpb.UploadBegin) {
 	}
 }
 
-// settle spends about so much work on the follow-ups of a board, and takes at least one commit if any can go on.
-// When none is left, it serves the waits.
+// settle spends about the given units of work on the follow-ups of a board. If any follow-up can go on, it makes at least
+// one commit. Once no follow-up is left, it serves the claims that wait.
 func (m *machine) settle(name string, units int) {
 	s := m.state
 	if s.Steering(name) != nil {
@@ -71,7 +73,7 @@ func (m *machine) settle(name string, units int) {
 			}
 			x := s.BeginTxn(name, s.Steering(name))
 			switch {
-			case x.Command() != nil:
+			case x.Command() != nil: // a cancel, retry or edit of many items is under way
 				steer.CarryOn(x)
 			case x.OnlyTriggersLeft():
 				trigger.Advance(x)
@@ -94,7 +96,7 @@ func (m *machine) serveAll(name string) {
 	x := m.state.BeginTxn(name, nil)
 	for w := x.NextWait(0); w != nil; w = x.NextWait(w.Number) {
 		if w.Lock != nil {
-			x.StirLockWait(w.Number)
+			x.StirLockWait(w.Number) // the request for a lock is tried again after the commit
 		} else if board.ServeWait(x, w) {
 			granted = append(granted, x.ChangedLeases()...)
 			commitServed(x)
@@ -104,7 +106,9 @@ func (m *machine) serveAll(name string) {
 	m.commit(x, granted)
 }
 
-// putOffManaging is board.PutOff for a command of the cluster that copies, indexes or closes a board.
+// putOffManaging answers a command that forks a board, changes its settings or closes it while that board is unsettled. The
+// answer says to send the command again later. Otherwise it returns nil. board.PutOff does the same for commands within a
+// board.
 func putOffManaging(s *state.State, c *boardpb.Command) *boardpb.Result {
 	for _, name := range [...]string{c.GetBoardFork().GetFrom(), c.GetBoardSet().GetName(), c.GetBoardClose().GetName()} {
 		if s.Unsettled(name) {

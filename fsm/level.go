@@ -10,13 +10,14 @@ import (
 )
 
 // The feature level of a cluster says which rules all its nodes know. It stays below this binary's level while an older
-// node is a member, or while an operator holds it. docs/feature-levels.md lists what that can cost in data or work. These
-// differences cost only time or detail:
+// node is a member, or while an operator holds it back. docs/feature-levels.md lists what a lower level can cost in data
+// or work. The following differences cost only time or detail:
 //   - Up to level 3, all boards wait while one completion unblocks many items.
 //   - Up to level 2, timestamps stand still after a leader's clock was ahead, until the clocks have caught up. Removed items
 //     are not counted, so after the level has risen, the answer of `results` has removed_incomplete.
-//   - At level 1, one claim examines 1,024 items, though the Go client and the commands search on. A grant to a waiter that
-//     has gone lasts the whole lease. All boards wait while one is imported, forked or compacted.
+//   - At level 1, one claim examines only 1,024 items, though the Go client and the CLI then search further. If a waiting claim
+//     is granted after its caller has gone, the item stays held for the whole lease. All boards wait while a board is imported,
+//     forked or compacted.
 
 // RequiredLevel is the feature level that a command needs. The leader does not propose it below that
 // level, because an older node would stop at a new operation and ignore a new field.
@@ -27,6 +28,7 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 	if level >= MaxLevel || RequiredLevel(c) <= max(level, 1) {
 		return nil
 	}
+	// Levels 1 and 2 have a refusal of their own for a max_board_bytes that is too high for them.
 	if r := board.CheckOldCap(c); r != nil && level < state.Level3 {
 		return r
 	}

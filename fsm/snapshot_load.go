@@ -12,15 +12,15 @@ import (
 
 const (
 	groupFrames = 256
-	groupBytes  = 48 << 10 // a group is complete once it has so many
-	groupsAhead = 8        // read and not yet part of the state
+	groupBytes  = 48 << 10 // a group is complete once it has this many bytes, or groupFrames frames
+	groupsAhead = 8        // the most groups that have been read, but not yet loaded into the state
 )
 
 // frameGroup is consecutive frames of a snapshot that one goroutine decodes. A frame holds one record, or a page of many
 // packed ones. Only the last frame of a group can be a page.
 type frameGroup struct {
 	bytes   []byte
-	ends    []int // of the frames in bytes
+	ends    []int // the offset in bytes at which each frame ends
 	records []*boardpb.SnapshotRecord
 	page    state.Page
 	decoded chan error
@@ -42,7 +42,7 @@ func (g *frameGroup) decode() error {
 	return nil
 }
 
-// load makes the records a part of the state, and the group empty.
+// load adds the group's records to the state, and empties the group.
 func (g *frameGroup) load(loader *state.Loader) (err error) {
 	defer values.Recover(&err)
 	for _, record := range g.records {
@@ -50,7 +50,7 @@ func (g *frameGroup) load(loader *state.Loader) (err error) {
 			return err
 		}
 	}
-	if len(g.records) < len(g.ends) {
+	if len(g.records) < len(g.ends) { // the last frame is a page
 		err = loader.LoadPage(&g.page)
 	}
 	g.bytes, g.ends, g.records = g.bytes[:0], g.ends[:0], g.records[:0]
@@ -69,11 +69,13 @@ func loadState(r io.Reader, store values.Store) (*state.State, error) {
 		empty <- &frameGroup{decoded: make(chan error, 1)}
 	}
 	var header *boardpb.SnapshotHeader
-	var failed error
+	var failed error // the error of reading
 	go func() {
 		defer close(groups)
 		header, failed = readGroups(r, groups, empty)
 	}()
+	// refused is the first error of decoding or loading. After it, closing empty stops the reader, and the loop only drains
+	// groups.
 	var refused error
 	for g := range groups {
 		err := <-g.decoded
@@ -95,8 +97,8 @@ func loadState(r io.Reader, store values.Store) (*state.State, error) {
 	return loader.Finish(header)
 }
 
-// readGroups fills empty groups, and stops when there are none any more. Each is decoded while the next
-// ones are read.
+// readGroups takes groups from the channel empty, fills them with frames, and sends them on. It stops early if that channel
+// is closed. Each group is decoded while the next ones are read.
 func readGroups(r io.Reader, groups chan<- *frameGroup, empty <-chan *frameGroup) (*boardpb.SnapshotHeader, error) {
 	g := <-empty
 	handOn := func() {

@@ -10,15 +10,16 @@ func (f *FSM) valuesErr() error {
 	return f.opts.Values.Err()
 }
 
-// stopIfValuesFailed, when deferred, stops this replica instead of letting the store's panic go on.
+// stopIfValuesFailed must be deferred while an entry is applied. The store of large values panics when it fails. This
+// function recovers from that panic, and stops the replica instead. If the store has not failed, a panic goes on.
 func (f *FSM) stopIfValuesFailed(index uint64, applied **Applied) {
 	if err := f.valuesErr(); err != nil && recover() != nil {
 		*applied = f.fatal(fmt.Errorf("entry %d: %w", index, err))
 	}
 }
 
-// ForgetReplaced frees the old records that no View shows any more, and with them the space of their large values. Each
-// log entry does a little of that, so only an idle node needs this call. Any goroutine may make it.
+// ForgetReplaced frees the old records that no View shows any more, and with them the space of their large values. Each log
+// entry does a little of that, so only an idle node needs to call it. It is safe to call from any goroutine.
 func (f *FSM) ForgetReplaced() {
 	for more := true; more && f.applying.TryLock(); {
 		more = !f.broken.Load() && machineOf(f).state.ForgetReplaced(f.pins.lowest())

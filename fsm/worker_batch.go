@@ -8,16 +8,19 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A work batch is one command that carries the completions, failures, releases and claims of many slots of a worker. Each
+// A work batch is one command that carries the completions, failures, releases and claims of a worker's parallel jobs. Each
 // of these is a step (boardpb.WorkStep), with its own answer and rev. To save time, consecutive steps share a commit
 // where that changes no result.
 
-// workBatch runs the steps of a batch that was admitted with the answer r, and remembers what they answered.
+// workBatch runs the steps of a batch, and remembers their answers in case the batch is repeated. The batch as a whole has
+// already been admitted, and r is its answer so far.
 func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result, hash [16]byte) *boardpb.Result {
 	steps := c.GetWorkBatch().Steps
 	m.steps.Begin(x)
-	x.Commit() // idempotency keys that lapsed
+	x.Commit() // commit the removal of the idempotency keys that have lapsed
 	var results []*boardpb.Result
+	// Retention removes old done items. It is put off during each part, and a part is small enough for one commit to remove
+	// all the items that the part pushes out.
 	for part := range slices.Chunk(steps, state.ExpiredPerStep) {
 		answers := make([]*boardpb.Result, len(part), state.ExpiredPerStep)
 		for i, step := range part {
@@ -33,7 +36,7 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 		if m.state.AtLevel(state.Level5) {
 			m.retain(c.Board)
 		}
-		if m.heard() {
+		if m.heard() { // somebody reads the answers of this entry
 			results = append(results, answers...)
 		}
 	}
@@ -46,8 +49,8 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 	return r
 }
 
-// commitSteps runs the first of some steps, and those that can share its commit, and returns how many ran. It fills in their
-// answers. A step that has one already was not admitted.
+// commitSteps runs steps[0], and as many of the following steps as can share its commit. It fills in their answers, and
+// returns how many ran. A step that already has an answer was refused at its admission, and does not run.
 func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []*boardpb.Result) (ran int) {
 	s, c := m.state, m.steps.Command(steps[0])
 	if answers[0] != nil {
@@ -72,6 +75,8 @@ func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []
 			return m.commitSteps(loop, steps[:ran], answers)
 		}
 		ran++
+		// m.rest lists the freed leases that waiting claims have yet to get. They are served after the commit, so no step
+		// may come between.
 		mayGoOn := shares && took && len(m.rest) == 0
 		nextIsAdmitted := ran < len(steps) && answers[ran] == nil
 		if !mayGoOn || !nextIsAdmitted {
@@ -107,7 +112,9 @@ func (m *machine) workStep(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	defer recovered(x, &r)
 	full := m.steps.Full()
-	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) { // clients of every release claim again after this answer
+	// A claim gets nothing if the batch's answer has no room for another item, or if the board is still changing many items.
+	// Both cases use AnswerFull, because clients of every release claim again after that answer.
+	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) {
 		if r = board.AnswerFull(o); !full {
 			r.Message, r.Hint = "nothing was claimed, because the board is changing many items", "claim again in the next batch"
 		}

@@ -26,10 +26,12 @@ const (
 	fieldBoardBytes = "max_board_attachment_bytes"
 )
 
-// newerWorkers is whom an item with files is assigned to, for a caller that does not know attachments.
+// Only a worker that knows attachments can take an item with files. Any other caller is told that the item is assigned to
+// newerWorkers.
 const newerWorkers = "workers that know attachments"
 
-// claimant is the caller's name, with marks for the items that it can take (see leaseinfo.Audience).
+// claimant is the caller's name, with suffixes that say which items it can take: whether it takes files, and which limits
+// its disk has (see leaseinfo.Audience).
 func claimant(x *state.Txn) string {
 	return leaseinfo.OnDiskOf(x, x.Command().Loop, x.Claimant(Caller(x), x.Command().TakesAttachments))
 }
@@ -46,7 +48,8 @@ func attachesProgram[O interface{ GetAttachments() []*boardpb.Attachment }](o O)
 	return slices.ContainsFunc(o.GetAttachments(), (*boardpb.Attachment).GetExecutable)
 }
 
-// filesBefore are those that a set may name again without tickets, because its author can read them in the version that it replaces.
+// filesBefore returns the files of the version that a set replaces, if the set's author can read them. The set may attach
+// those files again without tickets.
 func filesBefore(x *state.Txn, o *boardpb.Set) []*boardpb.Attachment {
 	if !attaches(o) || !x.AtLevel(state.Level5) || !x.Key(o.Key).Live() {
 		return nil
@@ -63,6 +66,7 @@ func checkAttachments(files []*boardpb.Attachment) *boardpb.Result {
 
 // admitFiles refuses a write whose author may not attach its files, or has no room for them.
 func admitFiles(x *state.Txn, w *write) *boardpb.Result {
+	// A write of partial work may attach files only while its lease is still held.
 	if claim := w.forClaim; claim != nil {
 		if l := x.Lease(claim.Key); l.GetState() != held || l.Generation != claim.Generation {
 			_, r := fence(x, claim.Key, claim.Generation)
@@ -83,7 +87,8 @@ func admitFiles(x *state.Txn, w *write) *boardpb.Result {
 		if f == nil || subtle.ConstantTimeCompare([]byte(f.Ticket), []byte(a.Ticket)) == 0 || f.Size != a.Size {
 			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: w.key, Field: fieldTicket, Got: uint64(i + 1)}
 		}
-		// The file may have been uploaded for another board, under the limits of that one.
+		// The file may have been uploaded for another board, under the limits of that one. So check this board's limits,
+		// unless the file already counts here: the board has it, or it was uploaded for this board (AwaitedBy).
 		if !added[f.Sha256] && !slices.Contains(f.Boards, x.BoardName()) && !slices.Contains(f.AwaitedBy, x.BoardName()) {
 			if r := roomForFile(x.Settings(), w.key, used, f.Size); r != nil {
 				return r
@@ -98,7 +103,7 @@ func admitFiles(x *state.Txn, w *write) *boardpb.Result {
 	return nil
 }
 
-// roomForFile refuses one more file on a board that has used so many bytes.
+// roomForFile refuses a new file of the given size if it exceeds a limit. used is the bytes of the board's other files.
 func roomForFile(s *boardpb.BoardSettings, key string, used, size uint64) *boardpb.Result {
 	if limit := cmp.Or(s.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes); size > limit {
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: key, Field: fieldFileBytes, Got: size, Limit: limit}
@@ -116,7 +121,8 @@ func withoutTickets(files []*boardpb.Attachment) (kept []*boardpb.Attachment) {
 	return kept
 }
 
-// resultOf is the value that a completion stores, or nil. Files need a version to belong to.
+// resultOf is the value that a completion stores, or nil. A completion with files but no value stores null,
+// because files need a version to belong to.
 func resultOf(o *boardpb.Complete) []byte {
 	if o.Result == nil && len(o.Attachments) > 0 {
 		return []byte("null")
@@ -124,7 +130,8 @@ func resultOf(o *boardpb.Complete) []byte {
 	return o.Result
 }
 
-// jobMayGetFiles tells whether a worker must ask for the files of an item. It does not search the patterns of after.
+// jobMayGetFiles tells whether a worker must ask for the files of an item. The job gets the item's own files, and those of
+// the results of the items that it needs or comes after. If it comes after a pattern, the answer is true without a search.
 func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
 	resultHasFiles := func(key string) bool {
 		if p, _ := state.ParsePattern(key); !p.Literal() {

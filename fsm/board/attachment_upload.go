@@ -55,16 +55,19 @@ func checkUpload(id, sha string) *boardpb.Result {
 	return nil
 }
 
-// roomForUpload refuses a new upload that is past a limit. Whoever holds an item may use half of the memory budget's
-// reserve, which leaves the other half for the completion.
+// roomForUpload refuses a new upload that is past a limit. The memory budget has a reserve for finishing work on a full
+// cluster. An uploader who holds an item may use half of that reserve, which leaves the other half for the item's
+// completion.
 func roomForUpload(s *state.State, o *boardpb.UploadBegin) *boardpb.Result {
 	name := o.Board
 	switch {
-	case name == "" || o.Renew:
+	case name == "" || o.Renew: // a node copies a stored file, or an upload is only kept alive
 		return nil
-	case s.BoardExists(name):
+	case s.BoardExists(name): // its own limits apply
 	case name == state.DefaultBoard:
-		name = state.ClusterBoard // which has the default limits too
+		// The default board does not exist before its first write. The cluster's own board stands in, because it has the
+		// default limits too.
+		name = state.ClusterBoard
 	default:
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "board " + clip(name)}
 	}
@@ -102,8 +105,9 @@ func MayUpload(v *state.View, actor *boardpb.Actor, boardName, incarnation strin
 	return Explain(r)
 }
 
-// PlanSweep lists the sweeps that would change something at the board time nowT. nextDueT is when time alone adds to
-// them, or 0 for never. Plan again after they are applied. It is linear in the files, and reads no entry.
+// PlanSweep lists the sweeps, which clean up the store of attachments, that would change something at the board time nowT.
+// nextDueT is when another sweep becomes due even if nothing is written, or 0 for never. Plan again after the sweeps are
+// applied. PlanSweep takes time in proportion to the number of files, and reads no version of a key.
 func PlanSweep(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDueT int64) {
 	return stored.Plan(v, nowT)
 }

@@ -60,7 +60,7 @@ func stepsKnown(steps []*boardpb.WorkStep) bool {
 	return true
 }
 
-// known looks only at the message's own fields.
+// known tells whether a message has no unknown field. It does not look into the messages within it.
 func known[T any, M interface {
 	*T
 	proto.Message

@@ -41,7 +41,8 @@ var (
 		}})
 )
 
-// acknowledge answers a lead or a tick. They act through the stamp of their entry, which only package fsm sees.
+// acknowledge answers the commands Lead and Tick, which have nothing to do here. They take effect through the time stamp of
+// their log entry, which only package fsm sees.
 func acknowledge[O any](*state.State, *boardpb.Command, O) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
@@ -51,6 +52,7 @@ func raiseLevel(s *state.State, _ *boardpb.Command, o *boardpb.Level) *boardpb.R
 		// Only a leader whose every node reported the level proposes it.
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(o.Level), Limit: boardpb.MaxLevel}
 	}
+	// Level 3 brings the memory budget. A floor on its default keeps room for what the cluster already holds.
 	if o.Level >= state.Level3 && !s.AtLevel(state.Level3) {
 		s.SetCluster(func(rec *boardpb.ClusterRecord) { rec.MemoryFloorBytes = upgradeFloor(s) })
 	}
@@ -64,7 +66,7 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 			rec.GraceMs = *o.GraceMs
 		}
 		rec.AttachmentGraceMs = cmp.Or(o.GetAttachmentGraceMs(), rec.AttachmentGraceMs)
-		if o.MemoryBudgetBytes != nil { // the operator decides from now on, so the upgrade's floor goes
+		if o.MemoryBudgetBytes != nil { // the operator decides from now on, so drop the floor that raiseLevel has set
 			rec.MemoryBudgetBytes, rec.MemoryFloorBytes = *o.MemoryBudgetBytes, 0
 		}
 		if o.DiskBudgetBytes != nil {

@@ -7,9 +7,10 @@ import (
 	"raftboard/fsm/state"
 )
 
-// PutOff answers a command that must come again in a later log entry, or returns nil. Either the board is still changing
-// many items, so the statuses that the command reads are out of date. Or the command's work can be large, and this
-// entry's work budget is spent. The node that received the command sends it again.
+// PutOff answers a command that must come again in a later log entry, or returns nil. The node that received the command
+// then sends it again. There are two reasons for that. The board may still be changing many items (it is "unsettled"), so
+// that the statuses which the command reads are out of date. Or the command's work can be large, and this entry's work
+// budget is spent.
 func PutOff(x *state.Txn) *boardpb.Result {
 	c := x.Command()
 	lacksWorkBudget := x.Budget().Spent() && (changesManyItems(c) || c.GetDelete() != nil)
@@ -38,23 +39,23 @@ func changesManyItems(c *boardpb.Command) bool {
 	return false
 }
 
-// ReadsStatuses tells whether the answer to the Txn's command depends on which items are blocked or needed.
-// What a holder does with its item never does, unless it waits.
+// ReadsStatuses tells whether the answer to the Txn's command depends on which items are blocked or needed. A holder's
+// commands about its own item never depend on that, except for a wait for other items.
 func ReadsStatuses(x *state.Txn) (reads bool) {
 	c := x.Command()
 	eachOperation(c, func(_ *descriptor, o any) {
 		switch o := o.(type) {
 		case *boardpb.ClaimNext:
 			reads = true
-		case *boardpb.WorkBatch:
+		case *boardpb.WorkBatch: // only a batch that consists of nothing but claims
 			reads = !slices.ContainsFunc(o.GetSteps(), func(step *boardpb.WorkStep) bool { return step.GetClaimNext() == nil })
-		case *boardpb.Claim:
+		case *boardpb.Claim: // unless it only renews the caller's leases, or takes keys that are no items and that nobody waits for
 			reads = reads || slices.ContainsFunc(state.ClaimedKeys(o), func(key string) bool {
 				l := x.Lease(key)
 				isItemOrAwaited := l.GetPosted() || x.AwaitedByName(key)
 				return isItemOrAwaited && (l == nil || !callerOf(x).holds(l))
 			})
-		case *boardpb.Delete:
+		case *boardpb.Delete: // of an item, or of a key that holds the partial work of an item
 			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Key(o.GetKey()).NewestHeader().GetForClaim() != nil
 		}
 	})

@@ -16,32 +16,37 @@ import (
 // wait. The cluster runs one at a time. (It is not the job that a worker runs for an item.) These commands run as jobs:
 //   - board import, snapshot restore, if the records exceed 128 KiB.
 //   - board fork, if the source exceeds 128 KiB.
-//   - board compact, if more than 512 versions or 16,384 events go.
-//   - board settings, if the board exceeds 128 KiB, and namespaces come, go, change their order or mode, or turn retention on or
-//     off.
+//   - board compact, if more than 512 versions or 16,384 events are removed.
+//   - board settings, if the board exceeds 128 KiB, and namespaces are added, removed or reordered, or change their mode,
+//     or turn retention on or off.
 //
-// If a board that was paused for its settings has active loops or held leases, all boards then get 3 s of grace for renewals.
+// A board is paused while such a job changes its settings, so nobody can renew a lease there. If it has active loops
+// (sessions) or held leases, all boards afterwards get 3 s of grace for renewals.
 
-// runAsJob makes a command the job, unless it is that already or another one is running.
+// runAsJob starts a command as the cluster's job, unless a job is running already. It answers that the command is still
+// running, or that another job must end first.
 func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	if j := s.Job(); j == nil {
 		c = proto.CloneOf(c)
-		c.IdempotencyKey = cmp.Or(c.IdempotencyKey, fmt.Sprintf("job:%016x", c.Entropy)) // the answer needs a place
+		c.IdempotencyKey = cmp.Or(c.IdempotencyKey, fmt.Sprintf("job:%016x", c.Entropy)) // the job's answer is remembered under this key
 		s.PutJob(&boardpb.Job{Id: s.Applied(), Command: c, Cluster: jobCluster(s)})
-		s.Budget().Spend(s.Budget().Whole()) // a fork copies its source as this entry leaves it, so no cancel may begin there
+		// Use up this entry's work budget, so that no cancel of many items begins in it. A fork copies its source as this
+		// entry leaves it, and must not copy a cancel that is half done.
+		s.Budget().Spend(s.Budget().Whole())
 	} else if j.Command != c {
 		return behindJob(j.Command)
 	}
 	return stillRunning(c)
 }
 
-// buildAsJob starts a job that builds a board. The command runs a second time when the job finishes, so
-// its checks hold then too, and that time it adopts the board.
+// buildAsJob starts a job that builds a board in a scratch state. The command runs a second time when the job finishes, so
+// its checks hold then too. That second call moves the finished board into the real state.
 func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result {
 	if s.Job().GetCommand() != c {
 		return runAsJob(s, c)
 	}
-	scratch, r := s.Prepare(math.MaxUint64, builder(c)) // a node that saw the ticks has nothing left to do
+	// Do whatever is left of the build. Nothing is left on a node that has applied all the ticks, which drive the job.
+	scratch, r := s.Prepare(math.MaxUint64, builder(c))
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
@@ -52,7 +57,7 @@ func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result
 	return r
 }
 
-// PrepareJob brings this node as far with the job as the log has come.
+// PrepareJob works on the job's board until this node has done as many steps as the log has given the job.
 func PrepareJob(s *state.State) {
 	if j := s.Job(); j.GetSteps() > 0 {
 		s.Prepare(j.Steps, builder(j.Command))
@@ -64,7 +69,8 @@ func builder(c *boardpb.Command) func(*state.State) *boardpb.Result {
 	return func(scratch *state.State) *boardpb.Result { return op.build(scratch, c, o) }
 }
 
-// RepeatsJob answers a command that has the identity of the running job, or returns nil.
+// RepeatsJob answers a command that has the request id of the running job's command, or returns nil.
+// hash is the hash of c's body.
 func RepeatsJob(s *state.State, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 	switch job := s.Job().GetCommand(); {
 	case job == nil || identityOf(job) != identityOf(c):
@@ -81,6 +87,7 @@ func DisturbsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	if job == nil {
 		return nil
 	}
+	// An import or a restore is uploaded in parts. While one runs, no other may add parts or use them.
 	needsParts := c.GetRestorePart() != nil || c.GetBoardRestore() != nil
 	sameBoard := slices.ContainsFunc(managedBoards(c), func(name string) bool { return name != "" && slices.Contains(managedBoards(job), name) })
 	sharesParts := needsParts && job.GetBoardRestore() != nil

@@ -8,8 +8,9 @@ import (
 )
 
 // The board remembers each command's result (boardpb.Kept), so that a repeated command gets the same answer. For a work
-// batch, Kept.steps holds one summary for each step. A summary is a mask of the fields that are not zero, and then those
-// fields: numbers as varints, texts and the list behind their lengths. These bytes are part of the digest, so their
+// batch, Kept.steps holds one summary for each step, such as a completion or a claim. A summary is a 16-bit mask of the
+// fields that are not zero, followed by those fields. A number is a varint. Each text, and the list Kept.Numbers,
+// begins with its length. These bytes are part of the digest (the checksum of the state that nodes compare), so their
 // layout is a rule of feature level 3.
 const (
 	stepScalars = 9
@@ -17,7 +18,7 @@ const (
 	stepHasList = 1 << (stepScalars + stepTexts)
 )
 
-// appendStep writes the fields that summarize fills in.
+// appendStep appends the summary of one step. It writes only those fields of k that the function summarize fills in.
 func appendStep(b []byte, k *boardpb.Kept) []byte {
 	scalars := [stepScalars]uint64{uint64(k.Outcome), uint64(k.Code), k.Rev, k.Version, k.Generation, k.Number,
 		uint64(k.ExpiresTMs), uint64(k.Flags), k.Got}
@@ -44,8 +45,8 @@ func appendStep(b []byte, k *boardpb.Kept) []byte {
 	return b
 }
 
-// stepReader reads what appendStep wrote. It panics on other bytes, which only a forged board file can bring;
-// the state machine makes a refusal of that.
+// stepReader reads what appendStep wrote. It panics on other bytes, which can only come from a forged board file.
+// The state machine turns that panic into a refusal.
 type stepReader []byte
 
 func (r *stepReader) step() *boardpb.Kept {
@@ -92,7 +93,7 @@ func (r *stepReader) take(n uint64) (b []byte) {
 	return b
 }
 
-// validText keeps bytes that are not UTF-8 out of an answer, which could not be sent with them.
+// validText panics if s is not UTF-8, because an answer with such a string could not be sent.
 func validText(s string) string {
 	if !utf8.ValidString(s) {
 		panic(brokenSteps)

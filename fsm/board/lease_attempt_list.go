@@ -9,23 +9,27 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item lists only a few attempts, and an attempt's log, note and partial work go when it leaves the list.
-// From feature level 6 on, the one that is worth least leaves, and among equals the oldest.
+// An item lists only a few of its earlier attempts, the newest first. When an attempt leaves the list, its log, its note and
+// its list of partial work are dropped. From feature level 6 on, the attempt that is worth least leaves, and among equals
+// the oldest. These are the worths in rising order. An attempt is "refunded" if it does not count against the limit on
+// attempts.
 const (
-	worthRepeated  = iota // it did not count, and the attempt that ends now has the same reason
-	worthRefunded         // it did not count
+	worthRepeated  = iota // it was refunded, and the attempt that ends now has the same reason
+	worthRefunded         // it was refunded
 	worthOrdinary         // it counted
 	worthWork             // it has partial work under a key that no later attempt wrote
 	worthEssential        // it is the newest of a kind that a person or the next attempt looks for
 )
 
-// choosesAttempts tells whether that rule applies to a lease.
+// choosesAttempts tells whether the attempt that leaves a lease's list is chosen by its worth.
 func choosesAttempts(x *state.Txn, l *boardpb.Lease) bool { return l.Posted && x.AtLevel(state.Level6) }
 
-// addAttempt puts the attempt of a held lease in front of those of next, which is the copy that ends it.
+// addAttempt records the attempt of the held lease l, which ends now. next is the copy of l that will be stored, and the
+// attempt goes to the front of its list.
 func addAttempt(x *state.Txn, l, next *boardpb.Lease, cause boardpb.EndedBy, reason string) {
 	isRefunded := false
 	if choosesAttempts(x, l) {
+		// A caller that refunds the attempt passes a copy of the lease with fewer attempts than the stored one.
 		isRefunded = cause != boardpb.EndedBy_ENDED_BY_COMPLETED && l.Attempts < x.Lease(l.Key).Attempts
 		if len(l.Previous) == state.MaxPrevious {
 			next.Previous = withoutAttempt(l.Previous, attemptToDrop(x, l))
@@ -41,6 +45,7 @@ func addAttempt(x *state.Txn, l, next *boardpb.Lease, cause boardpb.EndedBy, rea
 func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 	essential, said := essentialAttempts(x, l), x.Command().GetRelease().GetReason()
 	written := map[string]bool{}
+	// addsKeys notes the keys of some partial work, and tells whether any is new. The newest attempts are noted first.
 	addsKeys := func(refs []string) bool {
 		before := len(written)
 		for _, ref := range refs {
@@ -50,7 +55,9 @@ func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 		return len(written) > before
 	}
 	addsKeys(l.PartialRefs)
-	// Nothing may outlast a later completion, or it would pass for a part of the present run.
+	// completed becomes true at the newest completion, after which the item was reopened. The attempts from there on get no
+	// special worth. Otherwise one could stay in the list for longer than that completion, and would then seem to belong to
+	// the present run.
 	completed := false
 	least := worthEssential
 	for i, p := range l.Previous {
@@ -62,9 +69,11 @@ func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 			worth = worthEssential
 		case !completed && hasWork:
 			worth = worthWork
-		case !leaseinfo.WasRefunded(p), hasWork:
+		case !leaseinfo.WasRefunded(p), hasWork: // it counted, or it has partial work from before a completion
 			worth = worthOrdinary
-		case strings.HasSuffix(p.Reason, said): // one with another reason may have the log of the job
+		// The reason is that of the present release. A refunded attempt with another reason is worth more, because it may
+		// have the job's log.
+		case strings.HasSuffix(p.Reason, said):
 			worth = worthRepeated
 		}
 		if worth <= least {
@@ -74,7 +83,9 @@ func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 	return index
 }
 
-// essentialAttempts lists generations. The last cancellation is among them because it outdates the saved work before it.
+// essentialAttempts returns the generations of four attempts: the one whose files were stored after a failure, the newest
+// failure that counted, the newest cancellation, and the newest with a review note. One that does not exist is 0. The
+// cancellation is among them because it shows that the work saved before it is out of date.
 func essentialAttempts(x *state.Txn, l *boardpb.Lease) []uint64 {
 	newest := func(is func(*boardpb.Previous) bool) uint64 {
 		if i := slices.IndexFunc(l.Previous, is); i >= 0 {

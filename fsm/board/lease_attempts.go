@@ -14,8 +14,8 @@ import (
 // An attempt is one grant of an item to a worker. This file applies the limits that a claim sets on attempts (how many,
 // and how long each may take), and postpones or refunds an attempt, so that it does not count.
 
-// startAttempt notes in a new grant what the claim's limits need. l has counted the grant,
-// and reopened says that it is the first since the item was reopened or unparked.
+// startAttempt copies a claim's limits into the newly granted lease l, and notes from which attempt they count. l.Attempts
+// already includes this grant. reopened says that the grant is the first since the item was reopened or unparked.
 func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	if !x.AtLevel(state.Level3) {
 		return
@@ -26,16 +26,18 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 		l.MaxAttempts = attempts.ClaimLimit(x.Loop(l.Loop), 0)
 	}
 	l.TimeLimitMs = max(c.GetClaimNext().GetTimeLimitMs(), c.GetComplete().GetNext().GetTimeLimitMs())
+	// EarlierAttempts is how many attempts were made before the item was last reopened.
 	switch {
-	case reopened || l.EarlierAttempts >= l.Attempts: // the count starts again when an item is deleted
+	case reopened || l.EarlierAttempts >= l.Attempts: // the latter happens because deleting an item resets Attempts
 		l.EarlierAttempts = l.Attempts - 1
 	case l.EarlierAttempts == 0: // it may have been reopened at a lower feature level
 		l.EarlierAttempts = l.Attempts - boardpb.AttemptByHistory(l.Previous, l.Attempts)
 	}
 }
 
-// limitAttempts gives the limits of a claim by name to the lease that r grants or renews. A renewal without a
-// limit keeps the one that the lease has, because that is how a holder confirms a grant. No renewal extends a time limit.
+// limitAttempts is for a claim of a named key. It gives the claim's limits to the lease that r grants or renews. A renewal
+// without a limit keeps the lease's limit, because a holder confirms a grant with just such a renewal. No renewal extends a
+// time limit.
 func limitAttempts(x *state.Txn, r *boardpb.Result, o *boardpb.Claim) *boardpb.Result {
 	if limitsAttempt(o) && r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		l := x.CloneLease(x.Lease(r.Key))
@@ -96,14 +98,16 @@ func checkPause(ms int64) *boardpb.Result {
 func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Result {
 	ms := max(o.RetryAfterMs, o.PauseWorkerMs)
 	reason := leaseinfo.RetryAfter + span(ms)
+	// If the loop (the session) belongs to a worker, that worker rests, and the item need not wait out the pause itself.
 	if o.PauseWorkerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), o.PauseWorkerMs) {
 		ms, reason = o.RetryAfterMs, leaseinfo.WorkerRests+span(o.PauseWorkerMs)
 	}
 	if l.Attempts > 0 {
 		l = refunded(x, l)
 	}
-	// A run of these must not push the failures and the partial work of real attempts out of the list. One with the same
-	// reason goes first, because an earlier postponement for another reason may have the log of the job.
+	// An item lists only a few attempts. Many postponements in a row must not push the failures and the partial work of real
+	// attempts out of that list. Where addAttempt does not see to that, drop an earlier postponement here. Prefer one with
+	// the same reason, because one with another reason may have the log of the job.
 	if !choosesAttempts(x, l) {
 		l = withoutPostponement(x, withoutPostponement(x, l, o.Reason), "")
 	}
@@ -118,7 +122,8 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: o.RetryAfterMs}
 }
 
-// withoutPostponement makes room in a full list of attempts. It drops the oldest release whose reason has this ending.
+// withoutPostponement makes room in a full list of attempts. It drops the oldest release that has no partial work, and
+// whose reason ends with the given text.
 func withoutPostponement(x *state.Txn, l *boardpb.Lease, reason string) *boardpb.Lease {
 	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
 		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs)+len(p.OutdatedRefs) == 0 && strings.HasSuffix(p.Reason, reason) {
@@ -129,7 +134,8 @@ func withoutPostponement(x *state.Txn, l *boardpb.Lease, reason string) *boardpb
 	return l
 }
 
-// attemptSinceReopening is the number of a lease's attempt, or 0 if it is the same as its count of grants.
+// attemptSinceReopening is the number of a lease's attempt, counted from the item's last reopening. It returns 0 if that
+// number is simply l.Attempts.
 func attemptSinceReopening(l *boardpb.Lease) uint32 {
 	if l.GetEarlierAttempts() == 0 || l.EarlierAttempts >= l.Attempts {
 		return 0

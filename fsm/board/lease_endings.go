@@ -16,13 +16,16 @@ import (
 // toldWithoutIdentity stands in for the idempotency key of a command that has none.
 const toldWithoutIdentity = "-"
 
-// countedNotTold is the ToldKey of an expiry that is in the statistics already, but that no answer has reported yet.
+// An ending's ToldKey is the idempotency key of the first command whose answer reported it. It is countedNotTold for an
+// expiry that is in the statistics already, but that no answer has reported yet.
 const countedNotTold = "(counted)"
 
-// tellEndings returns the lost leases that the answer to this command reports, and notes that in the
-// loop, which must be a copy. Commands without a seq cannot acknowledge anything, so only the first of
-// them and its retries report an ending. The ending stays in the loop all the same: the process that keeps
-// the loop alive must still hear of it, even if its child's command came first.
+// tellEndings returns the lost leases that the answer to this command reports. It notes that in loop, which must be a copy.
+//
+// A command with a sequence number (seq) gets all endings, and so does a keepalive that renews. Other commands cannot
+// acknowledge an ending, and would report it for ever. So only the first of them and its retries report it. The ending stays
+// in the loop all the same: the process that keeps the loop alive must still hear of it, even if a command of its child
+// process came first.
 func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	c := x.Command()
 	renews := c.GetLoopKeepalive() != nil && !c.GetLoopKeepalive().Acknowledge
@@ -50,8 +53,8 @@ func notToldYet(endings []*boardpb.Ended) []*boardpb.Ended {
 	return slices.DeleteFunc(slices.Clone(endings), func(e *boardpb.Ended) bool { return e.ToldKey != "" && e.ToldKey != countedNotTold })
 }
 
-// countHeard counts a holder that hears of an expiry for the first time. It was alive, so its lease
-// was too short.
+// countHeard updates the statistics when a holder hears for the first time that its lease has expired. That holder was
+// alive, so its lease was too short.
 func countHeard(x *state.Txn, e *boardpb.Ended) {
 	if isUncountedExpiry(e) && !x.Command().GetLoopClose().GetAbandoned() {
 		x.Counters().LateRenewals++
@@ -63,8 +66,9 @@ func isUncountedExpiry(e *boardpb.Ended) bool {
 	return e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED && e.ToldSeq == 0 && e.ToldKey == ""
 }
 
-// CountLateHolder counts the holders of expired leases who come back in other ways than by a command in their
-// living loop: with a keepalive, to close the loop, after it has ended, or with only the old generation.
+// CountLateHolder counts the holders of expired leases who turn out to be alive, other than by a command in a loop that is
+// still open. Such a holder closes its loop, uses a loop that has ended, sends a keepalive, or is refused for its old
+// generation.
 func CountLateHolder(x *state.Txn, r *boardpb.Result) {
 	if !x.AtLevel(state.Level2) || x.ClosedRev() > 0 {
 		return
@@ -105,7 +109,8 @@ func countAlive(x *state.Txn, id string) {
 	x.PutLoop(l)
 }
 
-// describeLostLease adds to a refused generation how and when it ended, and what became of the item.
+// describeLostLease is for a refusal of the caller's lease generation. It adds how and when that lease ended, and what
+// became of the item.
 func describeLostLease(x *state.Txn, r *boardpb.Result) {
 	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || !x.AtLevel(state.Level2) {
 		return

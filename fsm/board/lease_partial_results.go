@@ -11,15 +11,16 @@ import (
 // A worker can store partial work, such as a checkpoint, under its claim of an item. The attempt lists those versions, so
 // that the next attempt can resume from them.
 
-// addPartial notes that a worker is storing the next version of a key under a claim, and tells whether
-// that claim has ended.
+// addPartial adds the version of key that is about to be written to the partial work of a claim. late says that the claim
+// has already ended.
 func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 	l := x.Lease(claim.Key)
 	if l == nil && x.AtLevel(state.Level3) {
-		return true // the claim was a lock that has ended, and its record made room for this write
+		return true // the claim was a lock that has ended, and its record was removed to make room for this write
 	}
 	next := state.CloneLease(l)
 	refs, omitted := &next.PartialRefs, &next.PartialOmitted
+	// A late write belongs to an earlier attempt, and is listed there if the item still lists that attempt.
 	if late = l.State != held || l.Generation != claim.Generation; late {
 		i := slices.IndexFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == claim.Generation })
 		if i < 0 {
@@ -28,7 +29,7 @@ func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 		next.Previous = slices.Clone(l.Previous)
 		next.Previous[i] = state.ClonePrevious(l.Previous[i])
 		refs, omitted = &next.Previous[i].PartialRefs, &next.Previous[i].PartialOmitted
-		if isOutdated(next.Previous[i]) {
+		if isOutdated(next.Previous[i]) { // the attempt worked from an input or a result that has been replaced
 			refs = &next.Previous[i].OutdatedRefs
 		}
 	}
@@ -57,7 +58,8 @@ func newestPartials(x *state.Txn, claim *boardpb.LeaseRef, key string, refs []st
 	if len(next) <= state.MaxPartialRefs {
 		return next, omitted
 	}
-	// A key that was left out before only trades places with the one that drops out now.
+	// The list is full, so its oldest key drops out. If this claim wrote key before, then key is one of the omitted ones. It
+	// only trades places with the key that drops out, and the count stays.
 	if before := x.Key(key).NewestHeader().GetForClaim(); omitted == 0 || before.GetKey() != claim.Key || before.GetGeneration() != claim.Generation {
 		omitted++
 	}

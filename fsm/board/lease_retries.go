@@ -11,7 +11,7 @@ import (
 )
 
 // This file decides what follows a failed attempt: the item is parked, or it is tried again after a pause. The worker
-// names that pause, unless it has retry_for_ms, in which case package retryfor chooses it.
+// gives the length of that pause. But if the worker has set retry_for_ms (--retry-for), package retryfor chooses it.
 
 // fieldRetryFor marks the answer to a failure whose pause the board has chosen.
 const fieldRetryFor = "retry_for"
@@ -34,6 +34,7 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	if isCrash {
 		l = withCrash(x, l)
 	}
+	// An unconfirmed lease was granted to a waiting claim whose caller has not answered since, so no job has run.
 	wasTried := cause == boardpb.EndedBy_ENDED_BY_FAILED || !isUnconfirmed(l)
 	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && wasTried
 	if retriesForATime && !park {
@@ -42,7 +43,7 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 			l.Retries = retryfor.AfterCrashOrCheck(x, l, o.RetryAfterMs)
 		} else {
 			l.Retries, park = retryfor.AfterFailure(x, l, o.RetryAfterMs)
-			l.MaxAttempts = 0 // only the namespace's limit can overrule that
+			l.MaxAttempts = 0 // retryfor has decided, so lift the claim's limit; only the namespace's limit can still park the item
 		}
 		pauseMs = l.Retries.PauseMs
 	}
@@ -71,7 +72,7 @@ func withCrash(x *state.Txn, l *boardpb.Lease) *boardpb.Lease {
 	return l
 }
 
-// crashOf says how a running job was lost with its worker, or is "" if it ends in another way.
+// crashOf returns the reason to record if a lease ends because its worker vanished during the job. Otherwise it returns "".
 func crashOf(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) (reason string) {
 	switch {
 	case cause == boardpb.EndedBy_ENDED_BY_EXPIRED:

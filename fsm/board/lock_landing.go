@@ -11,8 +11,9 @@ import (
 // branch has a path there, called its line. Workers that run their checks in parallel lock paths below the line.
 const landingLines = ".git/landing/"
 
-// nameWholeLine reports a lock below a line as a lock on the line itself, if the caller asks for the whole line. A worker
-// of release 0.4.0 takes any other path for a lock on the whole repository, and would run its check without waiting.
+// nameWholeLine rewrites the obstacles, which are the locks in a request's way, if the request is for a whole line. It
+// reports each lock below the line as a lock on the line itself. This is for workers of release 0.4.0. They take an obstacle
+// with any other path for a lock on the whole repository, and would then run their check without waiting.
 func nameWholeLine(x *state.Txn, keys []string, obstacles []*boardpb.PathLock) []*boardpb.PathLock {
 	if len(keys) != 1 || !x.AtLevel(state.Level5) {
 		return obstacles

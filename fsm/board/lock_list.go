@@ -11,11 +11,11 @@ import (
 
 // LockFilter says which locks on paths are wanted.
 type LockFilter struct {
-	Paths                    []string // those on, above or below these; none: all
+	Paths                    []string // only the locks on, above or below these paths; if it is empty, all locks
 	Holder                   string
 	ExceptLoop, ExceptHolder string
 	Limit                    uint32
-	After                    string
+	After                    string // the key of the last lock of the previous page
 }
 
 // maxLockQueryPaths lets a commit hook ask about many files at once.
@@ -62,7 +62,7 @@ func (f LockFilter) keysAround(b *state.Board, around lockRegion) []string {
 			add(l)
 		}
 	}
-	for key := range around.named {
+	for key := range around.named { // add the locks below the named paths
 		if around.isBelowAnother(key) {
 			continue
 		}
@@ -107,6 +107,7 @@ func newLockRegion(keys []string) lockRegion {
 	return r
 }
 
+// isBelowAnother tells whether key lies below one of the named paths, other than itself.
 func (r lockRegion) isBelowAnother(key string) bool {
 	return slices.ContainsFunc(state.LocksCovering(key), func(above string) bool { return above != key && r.named[above] })
 }

@@ -13,6 +13,8 @@ import (
 // A loop (an agent's session) can lock paths of a repository. A lock on a directory conflicts with all locks above and
 // below it. Each lock is stored as a lease. A request that cannot be granted may wait in "the line", which lock_waits.go
 // serves in order of arrival.
+//
+// planted.Bug is false in a release. Tests turn such bugs on, to show that their checks find them.
 
 // constant: the operation that locks paths.
 var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role: writers, surface: leaseSurface, flags: needsLoop,
@@ -31,8 +33,8 @@ var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role:
 			checkWait(c, o.WaitMs, state.MaxWaitMs), checkRef("for_claim", o.ForClaim), checkWaitingPaths(o))
 	}})
 
-// checkWaitingPaths keeps the line small. The memory budget gives every wait one price, and each unlock looks through
-// the paths of the requests that it may let through.
+// checkWaitingPaths limits the size of a request that may wait. There are two reasons: the memory budget charges the same
+// for every wait, and each unlock looks through the paths of the requests that it may let through.
 func checkWaitingPaths(o *boardpb.LockPaths) *boardpb.Result {
 	bytes := 0
 	for _, path := range o.Paths {
@@ -44,7 +46,8 @@ func checkWaitingPaths(o *boardpb.LockPaths) *boardpb.Result {
 	return nil
 }
 
-// boundLockMs stands for the expiry of a lock that only its item's lease ends.
+// A lock that is taken for an item ends with the item's lease, and has no expiry of its own. It gets boundLockMs, which is
+// 100 years.
 const boundLockMs = 100 * 365 * 86_400_000
 
 // CheckLockPaths refuses a list that is too short or too long, or has a path that no lock can be on.
@@ -76,8 +79,9 @@ func lockPaths(x *state.Txn, o *boardpb.LockPaths) *boardpb.Result {
 	return explainLock(enqueue(x, &boardpb.Wait{Lock: o}, o.WaitMs, r))
 }
 
-// lockNow grants the paths, or answers why not. place is the number of its wait, or endOfLine for a new request.
+// lockNow grants the paths, or answers why not. place is the request's number in the line, or endOfLine for a new request.
 func lockNow(x *state.Txn, o *boardpb.LockPaths, place uint64) *boardpb.Result {
+	// A lock for an item needs the caller's live lease on that item.
 	if r := OtherFence(x, o.ForClaim); r != nil {
 		return r
 	}
@@ -109,7 +113,8 @@ func distinctLockKeys(paths []string) []string {
 	})
 }
 
-// roomForLocks checks the limits before the first grant, because nobody discards what a waiting request has staged.
+// roomForLocks checks the limits for all keys before the first is granted. Failing halfway would not do, because the staged
+// changes of a request that has waited are not discarded when it is refused.
 func roomForLocks(x *state.Txn, keys []string) *boardpb.Result {
 	holds, bytes := x.Loop(x.Command().Loop).GetHolds(), uint64(0)
 	for _, key := range keys {
@@ -126,17 +131,20 @@ func roomForLocks(x *state.Txn, keys []string) *boardpb.Result {
 	return RoomFor(x, "", bytes)
 }
 
-// takeLock grants a key that nothing is in the way of, or renews it for the loop that holds it.
+// takeLock grants the lock with this key, or renews it for the loop that holds it. No other lock may be in its way.
 func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease, renewed bool) {
 	me, item, duration := callerOf(x), o.ForClaim.GetKey(), cmp.Or(o.GetDurationMs(), state.DefaultLockMs)
 	if old := x.Lease(key); old != nil {
 		l, renewed = x.CloneLease(old), true
-		l.Attempts = max(old.Attempts, old.Attempts+1) // for releaseLock; it does not wrap around
+		l.Attempts = max(old.Attempts, old.Attempts+1) // count the grants for releaseLock; max prevents an overflow
 		switch {
-		case old.LockFor == "": // whoever took it first counts on it beyond any item
+		// The lock is tied to no item, and stays so, because whoever took it first counts on it beyond any item's lease.
+		case old.LockFor == "":
 			l.ExpiresTMs = max(EffectiveExpiry(old, x.Loop(old.Loop)), x.T()+cmp.Or(o.GetDurationMs(), old.DurationMs))
 			l.DurationMs = max(old.DurationMs, o.GetDurationMs())
-		case old.LockFor != item: // it must now outlast either
+		// The lock was tied to an item, and is now wanted for another or for none. It must outlast both uses, so it gets its
+		// own expiry.
+		case old.LockFor != item:
 			l.LockFor, l.DurationMs = "", max(duration, x.Lease(old.LockFor).GetDurationMs())
 			l.ExpiresTMs = max(x.T()+l.DurationMs, lockExpiry(x, old))
 		}
@@ -191,7 +199,8 @@ func describeLock(records lockRecords, l *boardpb.Lease) *boardpb.PathLock {
 		ExpiresInMs: max(0, lockExpiry(records, l)-records.T()), DurationMs: l.DurationMs}
 }
 
-// recallLock completes a repeated answer from the locks that there are now, since paths are too long to be remembered.
+// recallLock completes the remembered answer k for a request that is repeated. Paths are too long to be remembered, so it
+// takes them from the request and from the locks that exist now.
 func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	o := x.Command().GetLockPaths()
 	keys := distinctLockKeys(o.Paths)
@@ -210,6 +219,7 @@ func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			r.Locks = append(r.Locks, &boardpb.PathLock{Path: path, Holder: Caller(x), Generation: k.Generation, Ended: true})
 		}
 	case r.Outcome != boardpb.Outcome_OUTCOME_CANCELLED:
+		// The paths were not granted. List what is in their way, unless the request still waits.
 		if r.Holder = k.Who; r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
 			r.Locks = lockObstacles(x, keys, endOfLine, state.LocksNamed)
 		}
@@ -217,7 +227,7 @@ func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	}
 }
 
-// explainLock words why paths were not granted. It names no path, because a path is an agent's text.
+// explainLock words why paths were not granted. It names no path, because paths are untrusted text from other agents.
 func explainLock(r *boardpb.Result) *boardpb.Result {
 	obstacle := r.Holder + " has locked one of these paths, or one above or below it"
 	if len(r.Locks) > 0 && r.Locks[0].Waiting {

@@ -28,30 +28,32 @@ func unlockPaths(x *state.Txn, o *boardpb.UnlockPaths) *boardpb.Result {
 		keys = locksToEnd(x, &boardpb.UnlockPaths{Paths: o.Paths, Generation: o.Generation, Force: true})
 	}
 	if len(keys) > state.MaxLeases {
-		keys, r.Next = keys[:state.MaxLeases], 1
+		keys, r.Next = keys[:state.MaxLeases], 1 // Next tells the caller that more locks remain
 	}
 	for _, key := range keys {
 		l, cause := x.Lease(key), boardpb.EndedBy_ENDED_BY_RELEASED
 		if !mayUnlock(x, l) {
 			cause = boardpb.EndedBy_ENDED_BY_FORCED
 		} else if l.Loop != x.Command().Loop {
-			tell(x, l, cause) // another process of the same name still counts on it
+			tell(x, l, cause) // tell the lock's loop, which is another process of the same name and still counts on the lock
 		}
 		endPathLock(x, l, cause)
-		lastLease(x, l.Loop)
+		lastLease(x, l.Loop) // end the loop if only this lock kept it alive
 		r.Tally.Changed++
 	}
 	r.Locks, r.Tally.Forbidden = locksOfOthers(x, o)
 	return r
 }
 
-// mayUnlock tells whether a lock is the caller's: its loop's, or without a loop its name's.
+// mayUnlock tells whether a lock is the caller's. It must be held under the caller's name. If the caller has a loop (a
+// session), it must also be held by that loop.
 func mayUnlock(x *state.Txn, l *boardpb.Lease) bool {
 	me := callerOf(x)
 	return l.Owner == me.principal && (me.loop == "" || l.Loop == me.loop)
 }
 
-// locksToEnd lists the keys of the locks that a command ends, and one more if they do not fit.
+// locksToEnd lists the keys of the locks that a command ends. It stops at state.MaxLeases + 1, so the caller can tell that
+// there are too many for one command.
 func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
 	named, seen := distinctLockKeys(o.Paths), map[string]bool{}
 	add := func(l *boardpb.Lease) bool {
@@ -62,7 +64,9 @@ func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
 		}
 		return len(keys) <= state.MaxLeases
 	}
-	if !o.Force && o.Generation == 0 && slices.Contains(named, state.RootLock) { // without a walk through everybody's locks
+	// To unlock the root is to end all of the caller's locks. Look those up directly, instead of walking through
+	// everybody's.
+	if !o.Force && o.Generation == 0 && slices.Contains(named, state.RootLock) {
 		x.LocksOf(add, slices.DeleteFunc([]string{Caller(x), x.Command().Loop}, func(s string) bool { return s == "" })...)
 		return keys
 	}
@@ -93,8 +97,8 @@ func locksOfOthers(x *state.Txn, o *boardpb.UnlockPaths) (first []*boardpb.PathL
 	return first, uint64(len(seen))
 }
 
-// releaseLock ends a lock. A refund takes back only one of its grants: a client sends that for a caller who has left,
-// and another caller in the same loop may have locked the path since.
+// releaseLock ends a lock. A client sets refund to undo a grant whose caller has left. That takes back only one of the
+// lock's grants, which l.Attempts counts, because another caller in the same loop may have locked the path since.
 func releaseLock(x *state.Txn, l *boardpb.Lease, refund bool) *boardpb.Result {
 	if refund && l.Attempts > 1 {
 		x.PutLease(refunded(x, l))
@@ -109,7 +113,7 @@ func endPathLock(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
 	emitEnd(x, boardpb.Kind_KIND_UNLOCK, l, l.Previous[0])
 }
 
-// endLocksFor ends the locks that were taken for an item whose lease ends, and refuses the requests that wait for more.
+// endLocksFor ends the locks that were taken for an item whose lease ends, and refuses the waiting requests for that item.
 // lost tells that the holder did not end the lease itself.
 func endLocksFor(x *state.Txn, item *boardpb.Lease, lost bool) {
 	x.LocksOf(func(l *boardpb.Lease) bool {

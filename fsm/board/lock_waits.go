@@ -15,17 +15,19 @@ import (
 // endOfLine is the place of a request that does not wait yet.
 const endOfLine = math.MaxUint64
 
-// lockObstacles lists up to limit things that keep the calling loop from some keys: the locks of other loops, or
-// else the requests before it in the line.
+// lockObstacles lists up to limit things that keep the calling loop (a session) from locking some keys. These are the locks
+// of other loops or, if there are none, the requests before it in the line.
 //
-// Without a line, locks on single files would keep a directory from its waiter for ever. A loop that holds a lock
-// passes the line, because those before it may be waiting for that very lock.
+// Without a line, ever new locks on single files could keep a request for their directory waiting for ever. A loop that
+// already holds a lock skips the line, because those before it may be waiting for that very lock.
 func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found []*boardpb.PathLock) {
 	loop, seen := x.Command().Loop, map[string]bool{}
 	eachOverlapping(x, keys, func(l *boardpb.Lease) bool {
+		// Tests plant these bugs to show that their checks find them. M52 ignores a lock on a directory above the keys. M53
+		// lets a request that has waited ignore all locks but those on the same path.
 		if planted.Bug("M52") && !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(state.LocksCovering(l.Key), key) }) ||
 			planted.Bug("M53") && place != endOfLine && !slices.Contains(keys, l.Key) {
-			return true // the bugs: a directory above does not count; after a wait only the same path does
+			return true
 		}
 		if l.Loop != loop && !seen[l.Key] {
 			seen[l.Key], found = true, append(found, describeLock(x, l))
@@ -49,7 +51,7 @@ func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found 
 	return nameWholeLine(x, keys, found)
 }
 
-// eachOverlapping calls each for the locks on, above and below some keys, until it answers false.
+// eachOverlapping passes the locks on, above and below some keys to a function, until that returns false.
 func eachOverlapping(x *state.Txn, keys []string, each func(*boardpb.Lease) bool) {
 	for _, key := range keys {
 		if !state.LocksAbove(x, key, each) || !x.LocksBelow(key, each) {
@@ -105,6 +107,7 @@ func ServeLockWait(x *state.Txn, number uint64) {
 		if len(lockObstacles(x, state.LockKeys(w.Lock.Paths), w.Number, 1)) > 0 {
 			return
 		}
+		// The caller's credential may have been revoked while the request waited.
 		r := refusedSince(x, w)
 		if r == nil {
 			r = lockNow(x, w.Lock, w.Number)

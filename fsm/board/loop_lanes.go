@@ -18,13 +18,14 @@ const (
 	laneBytes    = len(lanePrefix) + 24 + len(":")
 	laneKeyBytes = laneBytes + 12
 
-	// laneHeadroom multiplies the limits on keys for a new lane, so that keys which callers chose
-	// cannot lock out the writes that name none.
+	// A board limits how many idempotency keys it remembers. For a new lane, those limits are multiplied by laneHeadroom. So
+	// keys that callers have chosen themselves cannot lock out the other writes, for which the client uses a lane.
 	laneHeadroom = 2
-	// A board asks clients to forget their lanes once a tenth of a limit is used. Below that, a
-	// short-lived client saves the extra commit.
+	// A board asks clients to send forget_lanes once a tenth of such a limit is used. Below that, a short-lived client saves
+	// the extra commit.
 	crowdedDivisor = 10
-	// dropsPerLane bounds the work of one command. Only a lane from level 1 has several answers.
+	// dropsPerLane is the most answers of a lane that one command drops, which bounds its work. A lane has several answers
+	// only if it was used at feature level 1.
 	dropsPerLane      = 4
 	maxForgottenLanes = 256
 )
@@ -51,7 +52,7 @@ func laneOf(x *state.Txn, c *boardpb.Command) string {
 	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])
 }
 
-// superseded refuses a command whose lane has moved on.
+// superseded refuses a command if the board remembers a later key of its lane. Appending "\x00" gives the next possible id.
 func superseded(x *state.Txn, c *boardpb.Command, lane string) *boardpb.Result {
 	if lane == "" || len(x.KeptIDs(lane, identityOf(c)+"\x00", 1)) == 0 {
 		return nil
@@ -61,7 +62,7 @@ func superseded(x *state.Txn, c *boardpb.Command, lane string) *boardpb.Result {
 		Hint:    "to repeat a command later, send it under an idempotency key of your own"}
 }
 
-// advanceLane drops the answers that the one under id replaces.
+// advanceLane drops the earlier answers of the command's lane. id is that of the new answer, which replaces them.
 func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 	c := x.Command()
 	lane := laneOf(x, c)
@@ -77,7 +78,7 @@ func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 	r.ForgetLane = own >= state.IdemPerPrincipal/crowdedDivisor || board >= state.IdemPerBoard/crowdedDivisor
 }
 
-// ForgetLanes drops the last answers of lanes of the caller. It takes no rev, and it answers the same
+// ForgetLanes drops the last answers of lanes of the caller. It uses up no revision, and it answers the same
 // whether or not the board and the lanes exist, so it needs no access to the board.
 func ForgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *boardpb.Result {
 	if o.Board == state.ClusterBoard || s.BoardExists(o.Board) {

@@ -3,8 +3,10 @@ package board
 import "raftboard/fsm/state"
 
 // LeaveClosedUnchanged discards what a command on a closed board has staged: its counters and its remembered answer. The
-// board then keeps the digest of the file that was saved when it closed. The exception is a loop (a session) that is
-// still open, which must be able to view files and to close.
+// board's digest (its checksum) then stays equal to that of the file which was saved when the board closed.
+//
+// There are two exceptions, because a loop (a session) may still be open. A command that closes a loop keeps its changes,
+// and so does one that only views files from within a loop.
 func LeaveClosedUnchanged(x *state.Txn) {
 	if x.ClosedRev() == 0 || !x.AtLevel(state.Level2) {
 		return

@@ -18,9 +18,11 @@ func LastCallWallMs(now interface {
 	return now.Wall() - (now.T() - max(l.LastTMs, l.RenewedTMs))
 }
 
-// markGone is called after the loop l has ended, and marks its member as gone if that has no active loop left. lost says
-// that the loop was not closed in order. Only then are waiting agents told, because single commands open and close loops
-// all the time. Subagents that only wait do not keep a lost member present, and their waits end.
+// markGone is called after the loop l has ended. It marks the loop's member as gone if the member has no active loop left.
+//
+// lost says that the loop was not closed in order. Only then does it set GoneRev, which tells the agents that wait, because
+// single commands open and close loops all the time. The subagents of a lost member may still have loops. Those that only
+// wait do not keep the member present, and their waits end.
 func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	m := x.Member(l.Principal)
 	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) {
@@ -42,13 +44,14 @@ func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	}
 	x.PutMember(m)
 	for _, w := range waits {
-		if w.Files == nil { // files.Wake answers the others
+		if w.Files == nil { // a wait for shared files is answered by files.Wake instead
 			Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED, Loop: w.Loop})
 		}
 	}
 }
 
-// orphanedWaits returns the waits of a member's orphaned loops, and the loops that they block.
+// orphanedWaits returns the waits of a member's orphaned loops (see Orphaned). blocked has the ids of those loops and of the
+// active loops that they are nested in, which all just wait.
 func orphanedWaits(x *state.Txn, member string) (waits []*boardpb.Wait, blocked map[string]bool) {
 	blocked = map[string]bool{}
 	for _, w := range x.WaitsOf("") {

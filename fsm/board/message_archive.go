@@ -8,18 +8,19 @@ import (
 )
 
 // A digest is a message that summarizes earlier ones, after which those can be archived to free room. Package transcript
-// does that in bounded steps. This file has the refusals that concern archiving, and the room for digests.
+// archives them in steps of bounded size. This file has the refusals that concern archiving, and decides whether a
+// digest fits on a full board.
 
 // The cases of refusals about archiving, in Result.Field.
 const (
-	fieldArchived    = "archived"     // compacted: the message was removed; Version is its digest
-	fieldArchiveStep = "archive_step" // bad_request: the step does not match the board
+	fieldArchived    = "archived"     // with the code compacted: the message was removed; Version is the number of its digest
+	fieldArchiveStep = "archive_step" // with the code bad_request: the step does not match the board
 )
 
 // hintArchive says how to free the room that messages take.
 const hintArchive = "summarize old messages with {transcript-digest}, then free them with {transcript-archive}"
 
-// Removals is a Board or a Txn.
+// Removals is a Board or a Txn. RemovalOf returns the record of the step that archived a message, or nil.
 type Removals interface {
 	RemovalOf(sequence uint64) *boardpb.Posted
 }
@@ -56,8 +57,9 @@ func StaleArchiveStep() *boardpb.Result {
 	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldArchiveStep}
 }
 
-// RoomForDigest lets a full board take a digest, because nothing can be archived without one. Once the
-// reserve is used up too, the digest must not be larger than the messages that it newly covers.
+// RoomForDigest refuses a digest that does not fit, or returns nil. need is the digest's size, and covered is the size of
+// the messages that it newly covers. A full board still takes a digest into the reserve above its limit, because nothing can
+// be archived without one. Once the reserve is used up too, the digest must not be larger than those messages.
 func RoomForDigest(x *state.Txn, key string, need, covered uint64) *boardpb.Result {
 	r := RoomFor(x, key, need)
 	if r == nil || !x.AtLevel(state.Level2) {

@@ -17,8 +17,11 @@ import (
 	"raftboard/internal/worker/posts"
 )
 
-// childEnv is the environment of a command that works under a lease. The prerequisites go into a
-// file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
+// childEnv is the environment of a command that works under a lease. The item's prerequisites go into a file, because 1,024
+// of them can exceed the 128 KiB that Linux allows a variable. cleanUp removes that file.
+//
+// requireFinish says that the command must complete the item itself. releaseParks says that a release by the command counts
+// against the limit on attempts, and so may park the item.
 func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
@@ -33,14 +36,15 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releas
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", held.Depth()), "RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		"RAFTBOARD_TAKES_COMPLETION=true", // see job.LeaveCompletion; a job's Python client may be newer than its worker
 		endsJobVariable+"="+handle.String(),
-		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
+		// These are set even when empty. This process may itself be a job of an outer worker, and has then inherited that job's values.
 		"RAFTBOARD_BATCH_ITEM=", "RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
 		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), warningsEnv(held), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
 	return append(env, dirs.Env()...), cleanUp, nil
 }
 
-// batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item,
-// because inherited ones would belong to the item of an outer worker.
+// batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item, because
+// inherited ones would belong to the item of an outer worker. Items differ in their depth, which is how many triggers in a
+// row led to them. The batch gets the lowest depth.
 func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 	shallowest := slices.MinFunc(leases, func(a, b *client.Lease) int { return a.Depth() - b.Depth() })
 	return append(a.jobEnv(ctx), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
@@ -50,13 +54,14 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false")
 }
 
-// jobEnv is the part of the environment that single items and batches share. It keeps Python from buffering output,
-// which a stopped job would lose; the user's own value comes later, and wins. It empties the variables of a step and of
-// a work tree, because inherited ones would belong to the job of an outer worker.
+// jobEnv is the part of the environment that single items and batches share. It keeps Python from buffering output, which a
+// stopped job would lose. If the user has set PYTHONUNBUFFERED, that value comes later in the list, and wins. jobEnv also
+// empties the variables of a step and of a work tree, because inherited ones would belong to the job of an outer worker.
 func (a *app) jobEnv(ctx context.Context) []string {
 	return append([]string{"PYTHONUNBUFFERED=1", posts.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
 }
 
+// slotVariable tells a command which of the worker's parallel jobs it is, counted from 0.
 const slotVariable = "RAFTBOARD_SLOT"
 
 func slotEnv(held *client.Lease) string { return slotVariable + "=" + strconv.Itoa(held.Slot()) }

@@ -141,7 +141,8 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
 	var rows []*wirepb.LeaseRow
 	rev, more := uint64(0), false
-	counting, counts := f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, map[string]int{} // the counts go on past --limit
+	// With --all, a table for people ends with the number of items in each status. These counts go on past --limit.
+	counting, counts := f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, map[string]int{}
 	me := ""
 	if f.mine {
 		var err error
@@ -151,6 +152,8 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	}
 	queries := f.queries(pattern, me)
 	pages, reads := make([]*wirepb.LeasesAnswer, len(queries)), make([]client.Read, len(queries))
+	// readPage reads the next page of query i. It asks for a full page if whole is set, and otherwise only for the rows that
+	// --limit still allows.
 	readPage := func(i int, whole bool) (err error) {
 		q := queries[i]
 		q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
@@ -164,6 +167,8 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		return err
 	}
 	for i, q := range queries {
+		// more says that an item was found beyond --limit. passedOver says that f.lists has rejected a row. The number of
+		// rows that must still be read is then unknown, so the next pages are read whole.
 		for passedOver := false; !more || counting; {
 			if q.After != "" {
 				if err := readPage(i, counting || passedOver); err != nil {
@@ -197,7 +202,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	addProcesses(view.Table, rows)
 	view.SetList(jsonform.Claims(rev, rows, more), "claims")
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
-		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // a screen of its own each second
+		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // clear the screen for each refresh
 	}
 	if !a.console.Out.Machine() && !f.byStatus() {
 		defer a.mentionUnclaimed(ctx, b, pattern)
@@ -208,7 +213,8 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	return a.console.Out.Print(render.View{Text: countsLine(counts)})
 }
 
-// addProcesses puts further columns before the notes, if the board knows where any of the items runs.
+// addProcesses inserts the columns about an item's process before the column NOTE, if the board knows where any of the items
+// runs.
 func addProcesses(t *render.Table, rows []*wirepb.LeaseRow) {
 	if !slices.ContainsFunc(rows, func(row *wirepb.LeaseRow) bool { return row.Running != nil }) {
 		return
@@ -229,8 +235,9 @@ func countsLine(counts map[string]int) string {
 	return cli.CountOf(total, "item") + ": " + strings.Join(parts, ", ")
 }
 
-// mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a
-// remark, so it stays silent if a node cannot count, as those of feature level 1 may not.
+// mentionUnclaimed mentions the items that the table leaves out, so that nobody takes an empty table for a board without
+// work. It also mentions the items of work --git that cannot land, that is, be merged. These are only remarks, so it prints
+// nothing if the node cannot count the items, as may happen at feature level 1.
 func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
 	heldUp := concurrent.Start(func() *wirepb.SearchAnswer {
 		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
@@ -266,7 +273,8 @@ func partialNote(l *boardpb.Lease) string {
 	return "partial work: " + board.SomeOf(refs[:1], uint64(len(refs))+uint64(omitted))
 }
 
-// ClaimRow is a lease as a row of a table. Its colors only stress what its words already say.
+// ClaimRow is a lease as a row of a table. Its colors only stress what its words already say. now is the board's time in
+// milliseconds.
 func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	l := row.GetLease()
 	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""
@@ -277,13 +285,13 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	switch word.Text {
 	case "held":
 		left.Text, age = render.Duration(row.GetExpiresInMs()), now-l.GetAcquiredTMs()
-		if row.GetFreeInMs() > 0 {
+		if row.GetFreeInMs() > 0 { // its time is up, but no lease expires during the grace period after an election
 			left, note = render.Cell{Text: render.Duration(row.GetFreeInMs()), Style: render.Warn}, board.KeptByGrace
 			break
 		}
 		if row.GetExpiresInMs() <= 0 {
 			left, word = render.Cell{Text: "expired", Style: render.Bad}, render.Cell{Text: "expired", Style: render.Bad}
-		} else if 4*row.GetExpiresInMs() < l.GetDurationMs() {
+		} else if 4*row.GetExpiresInMs() < l.GetDurationMs() { // less than a quarter of the lease is left
 			left.Text, left.Style = left.Text+" !", render.Warn
 		}
 		switch n := row.GetMissedKeepalives(); n {
@@ -312,7 +320,7 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	}
 	if wait := waitNote(row, now); wait != "" {
 		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
-		if l.GetWait() != "" { // the reason would say the same
+		if l.GetWait() != "" { // the item's job waits, and the note so far would only repeat that
 			note = ""
 		}
 		note = strings.TrimSuffix(wait+"; "+note, "; ")
@@ -356,10 +364,11 @@ func waitNote(row *wirepb.LeaseRow, now int64) string {
 	return ""
 }
 
-// blockedNote names the items that must be done first, and those that must have ended first.
+// blockedNote names the items that block an item: those that must be done first ("needs"), and those that must only have
+// ended first ("after").
 func blockedNote(row *wirepb.LeaseRow) string {
 	l, needs, after := row.GetLease(), "", ""
-	// BlockedBy has the needs first, and may have no room left for the rest.
+	// BlockedBy is a list of limited length. The unmet needs come first, and may leave no room for the items of "after".
 	named := row.GetBlockedBy()
 	unmet := min(int(l.GetUnmet()), len(named))
 	if l.GetUnmet() > 0 {
@@ -373,7 +382,7 @@ func blockedNote(row *wirepb.LeaseRow) string {
 	return attempttext.Join(needs, after)
 }
 
-// steeringNote says what a rule, an assignment, a time limit or a retry means for an item that has not ended.
+// steeringNote says what a queue rule, an assignment, a time limit or a retry means for an item that has not ended.
 func steeringNote(row *wirepb.LeaseRow, now int64) string {
 	l := row.GetLease()
 	if s := l.Status(); s == boardpb.ItemStatus_ITEM_STATUS_DONE || s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED {

@@ -11,12 +11,13 @@ import (
 	"raftboard/fsm/state"
 )
 
-// take makes the claim of the commands claim and run. If it has to wait, it tells the user.
+// take claims keys or an item for "raftboard claim" and "raftboard run". If the claim has to wait, take tells the user.
 func (a *app) take(ctx context.Context, taker *cli.Taker, keys []string, f claimFlags) (*boardpb.Result, error) {
 	if err := cli.CheckWait(f.wait); err != nil {
 		return nil, err
 	}
-	if f.ttlSet && f.ttl < time.Millisecond { // the client would take 0 for the default
+	// The client would round such a --ttl to 0, and take that for the default. So refuse it here, as a node would.
+	if f.ttlSet && f.ttl < time.Millisecond {
 		return nil, cli.RefusedByNode(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "duration_ms",
 			Message: fmt.Sprintf("duration_ms: %d ms; 1 to %d", f.ttl.Milliseconds(), state.MaxLeaseMs)})
 	}

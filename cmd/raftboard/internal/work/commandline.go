@@ -22,7 +22,8 @@ func declareReplace(flags *pflag.FlagSet) {
 	flags.StringP(replaceFlag, "I", "", "put the item's input in place of each argument of CMD that is this `word`, such as {}")
 }
 
-// commandLine is a call of work or run. Hints repeat it with a correction, so that they can be pasted.
+// commandLine is a call of "raftboard work" or "raftboard run". Hints repeat it with a correction, so that they can be
+// pasted.
 type commandLine struct {
 	a       *app
 	pattern string            // "" for run
@@ -35,9 +36,12 @@ func (a *app) commandLineOf(c *cobra.Command, pattern string, argv []string) com
 		command: itemarg.Command{Argv: argv, Placeholder: c.Flag(replaceFlag).Value.String()}}
 	c.Flags().Visit(func(f *pflag.Flag) {
 		isGlobal := c.Root().PersistentFlags().Lookup(f.Name) == f
+		// The first two cases leave a flag out: one that came from the environment, -I (which String adds), and most global
+		// flags. Console.Hint adds the global flags of the connection itself. The other cases spell the flag. Its
+		// NoOptDefVal is empty if it always takes a value.
 		switch value := f.Value.String(); {
 		case !a.g.Typed(f.Name), f.Name == replaceFlag:
-		case isGlobal && !slices.Contains([]string{"output", "quiet", "verbose", "timeout"}, f.Name): // Console.Hint adds those of the connection
+		case isGlobal && !slices.Contains([]string{"output", "quiet", "verbose", "timeout"}, f.Name):
 		case f.NoOptDefVal == "":
 			l.flags[f.Name] = itemarg.Line("--"+f.Name, value)
 		case value == f.NoOptDefVal:
@@ -83,7 +87,7 @@ func (l commandLine) fixed(m *itemarg.Mistake) commandLine {
 	return l.without("batch")
 }
 
-// advise appends the corrected call to some advice.
+// advise returns the advice, followed by the call with the mistake m corrected. m may be nil.
 func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 	needsPipe := m != nil && m.Stdin && l.pattern == ""
 	if needsPipe && runtime.GOOS == "windows" { // cmd cannot put an argument on standard input without interpreting it
@@ -104,6 +108,7 @@ func (l commandLine) check() (path string, err error) {
 	if err != nil {
 		advice = program.Advise(argv, err)
 	}
+	// refusal says why -I cannot pass an input to this command, or is nil.
 	refusal := l.command.Refusal(program.Target(path))
 	switch {
 	case l.a.g.Typed(replaceFlag) && l.command.Placeholder == "":
@@ -111,8 +116,9 @@ func (l commandLine) check() (path string, err error) {
 		return "", exitcode.Usagef(l.advise("give it a word", l.command.Refusal(program.Target(path))), "-I is empty")
 	case l.command.HasBlank():
 		return "", exitcode.Usagef(itemarg.FillIn, "the command is an example that is not filled in")
-	case advice.Argv != nil:
+	case advice.Argv != nil: // the program was not found, but a corrected command is known
 		l.command.Argv = advice.Argv
+		// If the corrected command has a further mistake, the same hint corrects that too.
 		next := cmp.Or(l.command.Refusal(""), l.command.Doubt())
 		if next != nil && next.Stdin {
 			advice.Text += "; " + next.Advice
@@ -160,7 +166,7 @@ func (l commandLine) warnOfDoubts() {
 	}
 }
 
-// filler returns the function that makes the arguments for an item's input. Without -I, they are the same for all.
+// filler returns the function that makes the command's arguments from an item's input. Without -I, all items get the same ones.
 func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 	c := itemarg.Command{Argv: slices.Concat([]string{path}, l.command.Argv[1:]), Placeholder: l.command.Placeholder}
 	if c.Placeholder == "" {
@@ -169,7 +175,9 @@ func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 	return c.Filler()
 }
 
-// mayMissFiles tells whether the command seems to expect an item's file on standard input, or in its working directory.
+// mayMissFiles tells whether the command seems to expect an item's file on standard input, or in its working directory. The
+// signs are that the call never mentions $RAFTBOARD_IN, where the files are, and that the item has no other input or the
+// command has failed. An agent under --require-finish is told where the files are.
 func (l commandLine) mayMissFiles(input []byte, failed bool) bool {
 	knowsOfFiles := l.has("require-finish") || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
 	return !knowsOfFiles && (string(input) == "null" || failed)
@@ -182,7 +190,7 @@ func adviceOnFiles() string {
 	return `an item's files are in the directory $RAFTBOARD_IN; to pass them to a program: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`
 }
 
-// adviceOnInput says how to serve an input that the filler has refused.
+// adviceOnInput says how to pass an input that -I could not turn into an argument. err says why it could not.
 func (l commandLine) adviceOnInput(err error) string {
 	if errors.Is(err, itemarg.ErrOption) {
 		l.command = l.command.AllowingDash()

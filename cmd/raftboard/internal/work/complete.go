@@ -19,12 +19,14 @@ import (
 	"raftboard/internal/fsm/counts"
 )
 
-// complete attaches the files of the paths to the result. A job that completes its own item also attaches its
-// outputs, because its worker can no longer do that.
+// complete completes an item, and attaches the files at the given paths to its result. If a job completes its own item,
+// complete also attaches the files in $RAFTBOARD_OUT, because the job's worker can no longer do that afterwards.
 func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string) (err error) {
 	cmd, write := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}, transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
+		// An earlier call in this job may have left its completion to the worker (see leaveToWorker). This call replaces
+		// that one.
 		if err := job.WithdrawCompletion(cli.Getenv("RAFTBOARD_OUT")); err != nil {
 			return err
 		}
@@ -57,13 +59,14 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	return err
 }
 
-// isStorageProblem tells whether an upload has failed because the board cannot take the files, now or ever. The worker
-// deals with that better than its job: it can wait for longer, keep the output, or park the item.
+// isStorageProblem tells whether an upload has failed because the board cannot take the files, now or ever. The worker deals
+// with that better than the job can: it can wait for longer, keep the output, or park the item.
 func isStorageProblem(refused *boardpb.Result, err error) bool {
 	return errcode.RulesOutFiles(refused) || errcode.HoldsUpFiles(refused) || exitcode.From(err) == exitcode.Unavailable
 }
 
-// sendCompletion completes an item. If that is the job's own, it also sends the counts that the board may still lack.
+// sendCompletion completes an item. inJob says that this process belongs to the item's job. The completion then also carries
+// the job's counts, such as tokens or dollars, that the board may still lack.
 func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bool) error {
 	send := func(spent *boardpb.Report) error {
 		return a.lease(ctx, "completed", op.Key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}, WithReport: spent})
@@ -75,10 +78,13 @@ func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bo
 			return err
 		}
 	}
-	return send(nil) // also below feature level 4, where a board keeps no counts
+	// Either there are no counts to send, or the board has refused them with NOT_ACTIVE: below feature level 4, it keeps no
+	// counts.
+	return send(nil)
 }
 
-// leaveToWorker hands a completion whose files cannot be stored to the worker. It returns the cause, because the item is not done yet.
+// leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files at the paths
+// into $RAFTBOARD_OUT. Even if all that succeeds, it returns cause as an error, because the item is not done yet.
 func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) error {
 	var copies []string
 	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)

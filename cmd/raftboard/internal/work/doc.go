@@ -1,3 +1,3 @@
-// Package work has the commands of a worker: they claim and settle items, and run programs under a lease.
+// Package work has the commands of a worker: they claim, complete, fail and release items, and run programs under a lease.
 // Package job runs the programs, and package backlog posts the items and collects their results.
 package work

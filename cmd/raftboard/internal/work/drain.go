@@ -8,11 +8,12 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// limitDrain implements --drain-timeout. The drain begins when claiming ends. The returned context ends with aborted,
-// or when the drain has lasted for timeout.
+// limitDrain implements --drain-timeout. The drain is the time in which a worker claims nothing more, but lets its running
+// commands finish. It begins when the context claiming ends. The returned context ends when the context aborted does, or
+// when the drain has lasted for timeout.
 //
-// The client's own DrainTimeout is not enough, because transfers and landings must stop too, and a command must be dead
-// before its item goes back.
+// The client's own DrainTimeout is not enough, because file transfers and the merges of --git must stop too, and a command
+// must be dead before its item goes back to the queue.
 func limitDrain(claiming, aborted context.Context, timeout time.Duration, warn func(string)) (_ context.Context, stop func()) {
 	if timeout == 0 {
 		return aborted, func() {}
@@ -28,7 +29,7 @@ func limitDrain(claiming, aborted context.Context, timeout time.Duration, warn f
 	})
 	return ctx, func() {
 		abort()
-		if !unhook() {
+		if !unhook() { // the function above has started, so wait until it has returned
 			<-warned
 		}
 	}

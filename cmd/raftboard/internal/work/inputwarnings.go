@@ -7,7 +7,7 @@ import (
 	"raftboard/internal/format/marktext"
 )
 
-// warningsVariable gives a job a line for each problem that the board has noted about its inputs.
+// warningsVariable is set for a job. It has one line for each problem that the board has noted about the job's inputs.
 const warningsVariable = "RAFTBOARD_INPUT_WARNINGS"
 
 func inputWarnings(held *client.Lease) []string { return marktext.InputWarnings(held.InputNotes()) }

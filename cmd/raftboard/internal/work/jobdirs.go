@@ -10,7 +10,7 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// makeDirs returns new directories for a command. Used ones would not do, because a detached process may still have them open.
+// makeDirs returns new directories for a command. It reuses none, because a process of an earlier command may still have them open.
 func (w *workRun) makeDirs() (dirs *job.Dirs, release func()) {
 	if dirs = w.runner.Guard.MakeDirs(); dirs.Err != nil {
 		w.noDirs.Do(func() { w.display.say("warning: only items without files can run here, because " + dirs.Err.Error()) })
@@ -28,15 +28,17 @@ func removeDirs(warn func(string), dirs *job.Dirs) {
 	}
 }
 
-// sweepDirs removes, in the background, the directories that were left when a worker and its guard were both killed.
+// sweepDirs removes, in the background, the directories that killed workers have left behind. A worker's guard process
+// usually does that, but it may have been killed too.
 func sweepDirs() (wait func()) {
 	var sweeper sync.WaitGroup
 	sweeper.Go(job.SweepDirs)
 	return sweeper.Wait
 }
 
-// stopWithoutRoom ends --until-empty, as a full board does, when the board or this machine has no room for an item's
-// files. The first time, the item is only postponed, so that the items behind it get their turn.
+// stopWithoutRoom stops a worker with --until-empty if err says that the board or this machine has no room for an item's
+// files. A full board stops such a worker too. The first time that an item lacks room, err is returned unchanged. That only
+// postpones the item, so that the items behind it get their turn.
 func (w *workRun) stopWithoutRoom(lease *client.Lease, err error) error {
 	lacksRoom := errors.Is(err, client.ErrLimitAttachments) || errors.Is(err, job.ErrNoDirs) || platform.IsDiskFull(err)
 	if w.display.untilEmpty && lacksRoom {

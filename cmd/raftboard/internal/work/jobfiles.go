@@ -24,11 +24,11 @@ import (
 type jobFiles struct {
 	lease      *client.Lease
 	in, out    string
-	noDirs     error // why they do not exist
+	noDirs     error // why the directories in and out do not exist, or nil
 	noLogs     bool
 	keepFailed bool
 	kind       string               // see client.KeepOptions
-	show       func(warning string) // also under --quiet
+	show       func(warning string) // prints a warning, even under --quiet
 }
 
 func (f jobFiles) warn(format string, args ...any) {
@@ -38,8 +38,8 @@ func (f jobFiles) warn(format string, args ...any) {
 	}
 }
 
-// fetch downloads the inputs. Like store, it returns an error that the work function can pass on to the client as it
-// is.
+// fetch downloads the item's files. Like store, it returns an error that the function given to client.Board.Work can return
+// as it is.
 func (f jobFiles) fetch(ctx context.Context) error {
 	if !f.lease.HasAttachments() {
 		return nil
@@ -51,7 +51,7 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	}
 	switch {
 	case err == nil || ctx.Err() != nil:
-		return context.Cause(ctx)
+		return context.Cause(ctx) // nil unless ctx has ended
 	case errors.Is(err, client.ErrForbidden) && transfer.RefusalIn(err).GetField() == "withheld":
 		f.warn("the command runs without some files: %v", err)
 		return nil
@@ -61,8 +61,9 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	return fmt.Errorf("the item's files could not be fetched: %w", err)
 }
 
-// outcome counts a command as a success if it has left its completion to the worker (see job.LeaveCompletion). A bad
-// exit status then only says that the command could not complete the item itself.
+// outcome corrects the result and the error (ending) of a command that has left its completion to the worker. A command does
+// that if it cannot store its files (see job.LeaveCompletion). It then counts as a success, because a bad exit status only
+// says that the command could not complete the item itself.
 func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	if ending == nil || commandFailed(ending) {
 		if left, found, intact := job.LeftCompletion(f.out); intact {
@@ -74,6 +75,7 @@ func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	return done, ending
 }
 
+// commandFailed tells whether the error with which a command has ended is the command's own fault.
 func commandFailed(ending error) bool {
 	_, exited := errors.AsType[*job.ExitError](ending)
 	_, unfinished := errors.AsType[*job.UnfinishedError](ending)
@@ -93,6 +95,7 @@ func (f jobFiles) store(ctx context.Context, done client.Done, ending error, fai
 	if !has && err == nil {
 		return done, ending
 	}
+	// itself says that the command has ended the attempt on the board, as with "raftboard fail". ended then says how.
 	ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx))
 	failedItself := ended.Outcome == client.AttemptFailed || ended.Outcome == client.AttemptParked
 	workerWillFail := failed && !itself
@@ -102,6 +105,7 @@ func (f jobFiles) store(ctx context.Context, done client.Done, ending error, fai
 		return done, ending
 	case has && (failedItself || workerWillFail):
 		return done, f.storeFailed(ctx, ending)
+	// There is no result to attach the outputs to, or they could not be listed.
 	case itself || ending != nil || err != nil:
 		return done, cmp.Or(ending, err)
 	}
@@ -122,6 +126,8 @@ func (f jobFiles) storeKept(ctx context.Context) (done client.Done, found bool, 
 	return done, found, err
 }
 
+// mayHaveKeptOutput tells whether the item has had an earlier attempt, or was granted only so that its finished work gets
+// stored.
 func mayHaveKeptOutput(lease *client.Lease) bool {
 	return len(lease.Previous()) > 0 || lease.FinishOnly()
 }
@@ -131,7 +137,9 @@ func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (cl
 	done, err := send(client.KeepOptions{TransferOptions: opts, Kind: f.kind})
 	if stop() && err == nil {
 		_ = f.lease.Progress("stored its files", nil)
-	} else if e, is := errors.AsType[*kept.Error](err); is { // the transfer's last report may have replaced it
+	} else if e, is := errors.AsType[*kept.Error](err); is {
+		// The files stay on this machine. Report their place again, because the transfer's last progress may have replaced
+		// that text.
 		_ = f.lease.Progress(e.Where, nil)
 	}
 	if err != nil && !errors.Is(err, kept.ErrNeedsJob) {
@@ -147,12 +155,13 @@ const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for
 func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	const dropped = "its files in RAFTBOARD_OUT were dropped; --keep-failed stores them"
 	switch {
-	case len(job.ListFiles(f.out)) == 0:
+	case len(job.ListFiles(f.out)) == 0: // there is nothing to store or to drop
 	case f.keepFailed:
 		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{}); err != nil {
 			f.warn("the files of the failed attempt at %s could not be stored: %v", f.lease.Key(), err)
 		}
-	case failure == nil || f.lease.Context().Err() != nil: // the board has its reason already
+	// The attempt has already ended on the board, so it is too late to add the note to the reason of the failure.
+	case failure == nil || f.lease.Context().Err() != nil:
 		f.warn("%s failed, and %s", f.lease.Key(), dropped)
 	default:
 		return fmt.Errorf("%w (%s)", failure, dropped)
@@ -160,8 +169,8 @@ func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	return failure
 }
 
-// showProgress reports the progress of a transfer to the board each second. A transfer of under a second causes no
-// write, and leaves the command's own progress in place.
+// showProgress reports the progress of a transfer to the board each second. A transfer of under a second causes no write,
+// and leaves the command's own progress in place. stop ends the reports, and tells whether there was any.
 func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop func() (shown bool)) {
 	var mu sync.Mutex
 	text, ended := doing, make(chan bool)
@@ -186,7 +195,7 @@ func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop fun
 	}}, func() bool { return <-ended }
 }
 
-// checkResult warns of the outputs that the result of a done item lacks.
+// checkResult is for an item that the command has completed itself. It warns of output files that the result lacks.
 func (f jobFiles) checkResult(ctx context.Context) {
 	key := f.lease.Key()
 	page, _, err := f.lease.Loop().Board().ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: key, Keys: []string{key}}, client.ReadOptions{})

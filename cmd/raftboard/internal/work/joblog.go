@@ -14,14 +14,17 @@ func (a *app) logOf(held *client.Lease, show func(lines []byte)) job.Log {
 	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.g.Mask}
 }
 
-// stillToLog is for a command that has ended its own attempt on the board. It returns the part of the command's error
-// that the attempt's log should still get, or nil.
+// stillToLog is for a command that has ended its own attempt on the board. ended says how it did so, and ending is the error
+// with which the command then exited. stillToLog returns the part of that error that the attempt's log should still get, or
+// nil.
 func stillToLog(ended client.Attempt, ending error) error {
+	// An UnfinishedError means that the command exited with 0. A command whose attempt waits was stopped on purpose. Neither
+	// has failed.
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ending); exitedWell || ended.Outcome == client.AttemptWaiting {
 		return nil
 	}
 	if exit, is := errors.AsType[*job.ExitError](ending); is {
-		ending = &job.ExitError{Status: exit.Status} // without the output
+		ending = &job.ExitError{Status: exit.Status} // leave out the command's output, which the log already has
 	}
 	if ended.Outcome == client.AttemptDone {
 		return afterCompletion(ending)

@@ -16,9 +16,10 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
+// landingCommand makes "raftboard landing". To land an item is to merge its changes into the branch of work --git.
 func (a *app) landingCommand() *cobra.Command {
 	var resume, forget bool
-	var may land.Decisions
+	var may land.Decisions // what the user allows
 	c := cli.Leaf(cli.Verb{Use: "landing BRANCH", Short: "Compare a branch of work --git with the board, or resume landing on it",
 		Long: `Run it in a clone. The board holds the tip, which is the commit of the last done item, and workers
 move the branch there. They stop if the branch was rewritten or deleted, if a person's push conflicts
@@ -30,6 +31,7 @@ the items that build on a dropped one wait until you retry that one, or give --a
 		Example: `raftboard landing agents || echo 'nothing lands on it now'`,
 		Args:    cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			// --mark-done and --accept-dropped imply --resume.
 			switch resume = resume || may.MarkDone || may.AcceptDropped; {
 			case resume && forget:
 				return exitcode.Usagef("leave out one of them", "--resume and --forget exclude each other")
@@ -75,7 +77,8 @@ the items that build on a dropped one wait until you retry that one, or give --a
 	return c
 }
 
-// printLanding shows the state of a branch. After --resume or --forget, did says which, and s is the state from before.
+// printLanding shows the state of a branch. After --resume or --forget, did is "resumed" or "forgotten", and s is the state
+// from before that change. Otherwise did is empty.
 func (a *app) printLanding(branch, did string, may land.Decisions, s land.State) error {
 	status, details := "behind", []string{"a worker moves the branch to the tip, or asks a person if the remote refuses"}
 	var cause, nextStep string
@@ -85,7 +88,7 @@ func (a *app) printLanding(branch, did string, may land.Decisions, s land.State)
 	case s.Stopped != nil:
 		cause, nextStep = s.Stopped.Cause, s.Stopped.NextStep
 		status, details = "stopped", []string{"cause: " + cause, nextStep}
-	case s.HoldsTip:
+	case s.HoldsTip: // the branch has the commit of the last done item
 		status, details = "ok", nil
 	}
 	resume := a.console.Hint("{landing-resume $branch}", branch)

@@ -17,8 +17,8 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// defaultLease guesses the lease time that a claim without --ttl will get. The guess only sets the TTL of the claim's
-// loop, which is its session on the board.
+// defaultLease guesses the lease time that a claim without --ttl will get. The guess only sets the TTL of the claim's loop,
+// which is its session on the board. The claim names either a key or a pattern, and the other argument is empty.
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
 	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
@@ -141,7 +141,7 @@ raftboard loop close $LOOP`,
 	return c
 }
 
-// loopOf is the loop named as argument, by --loop or RAFTBOARD_LOOP.
+// loopOf returns the id of the loop that the argument names, or else --loop or RAFTBOARD_LOOP.
 func (a *app) loopOf(args []string) (string, error) {
 	if len(args) == 1 {
 		return args[0], nil

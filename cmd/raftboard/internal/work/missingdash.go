@@ -13,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/winshell"
 )
 
-// This file explains a call of work that lacks the -- before its command, and prints the corrected line if it can.
+// This file explains a call of "raftboard work" that lacks the -- before its command, and prints the corrected line if it can.
 
 // refuseShape refuses a call of work that lacks its pattern, its -- or its command.
 func (a *app) refuseShape(c *cobra.Command) error {
@@ -33,16 +33,19 @@ func (a *app) explainFlagError(c *cobra.Command, err error) error {
 	return c.Root().FlagErrorFunc()(c, err)
 }
 
-// withDash puts the missing -- into a call. It needs the words as they were typed, because the parser has taken
-// the -v of "grep -v" for its own.
+// withDash returns the call with the missing -- put in. found is false if it cannot tell where the command begins. It needs
+// the words as they were typed, because the flag parser has taken the -v of "grep -v" for a flag of raftboard.
 func (a *app) withDash(c *cobra.Command, typed []string) (line string, found bool) {
 	args := c.Flags().Args()
 	if len(args) < 2 || c.ArgsLenAtDash() >= 0 {
 		return "", false
 	}
-	afterName := slices.Index(typed, c.Name()) + 1 // a queue may be called work
+	// Find the word "work", the pattern and the command's first word in typed. Each search begins behind the last find,
+	// because a queue may be called "work" too.
+	afterName := slices.Index(typed, c.Name()) + 1
 	afterPattern := afterName + slices.Index(typed[afterName:], args[0]) + 1
 	start := afterPattern + slices.Index(typed[afterPattern:], args[1])
+	// isLine says that the whole command was given as one quoted argument.
 	name, _, isLine := strings.Cut(args[1], " ")
 	_, err := program.Find(name)
 	isCommand := err == nil || program.CorrectName([]string{name}).Argv != nil
@@ -51,10 +54,13 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	}
 	own, command := splitOwnFlags(c, typed[start:])
 	own = slices.Concat([]string{c.Root().Name()}, typed[:start], own)
-	if !slices.Contains(own[afterPattern+1:], args[0]) { // otherwise either may be the value of a flag
+	// Turn a bare name into the pattern of its queue. If that word occurs twice, leave it alone, because either occurrence
+	// may be the value of a flag.
+	if !slices.Contains(own[afterPattern+1:], args[0]) {
 		own[afterPattern] = meantPattern(args[0])
 	}
-	if at := slices.Index(own, "--"); at >= 0 { // -I has taken it for its word
+	// If the user did type --, the parser may have taken it for the value of -I. Then give -I its usual value.
+	if at := slices.Index(own, "--"); at >= 0 {
 		if c.Flag(replaceFlag).Value.String() != "--" {
 			return "", false
 		}
@@ -84,7 +90,8 @@ func joinCorrected(c *cobra.Command, own, argv []string) []string {
 	return slices.Concat(own, []string{"--"}, argv)
 }
 
-// splitOwnFlags takes the worker's flags out of a command. Of the short ones, only -j is unlikely to be the program's.
+// splitOwnFlags separates the worker's flags from the words of a command. Short flags stay with the command, except for -j,
+// which is the only one that is unlikely to be meant for the command's program.
 func splitOwnFlags(c *cobra.Command, words []string) (own, command []string) {
 	for i := 0; i < len(words); i++ {
 		name, _, hasValue := strings.Cut(words[i], "=")
@@ -98,7 +105,7 @@ func splitOwnFlags(c *cobra.Command, words []string) (own, command []string) {
 			continue
 		}
 		own = append(own, words[i])
-		if flag.NoOptDefVal == "" && !hasValue && i+1 < len(words) {
+		if flag.NoOptDefVal == "" && !hasValue && i+1 < len(words) { // the flag's value is the next word
 			i++
 			own = append(own, words[i])
 		}

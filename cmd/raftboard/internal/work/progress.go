@@ -40,6 +40,8 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 				return err
 			}
 			if news.totals, news.amounts, err = parseCountFlags(count, add); err != nil {
+				// The job's cost goes uncounted, and would on every try. So if the job now fails, it must get no extra
+				// tries.
 				countFileOf(news.held()).NoteRefusal()
 				return err
 			}
@@ -53,9 +55,9 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 
 // progressNews is what one call of progress has to tell.
 type progressNews struct {
-	text            []string // one, or none
-	totals, amounts []*boardpb.Count
-	reports         []*boardpb.AttemptReport // the first gets the counts
+	text            []string                 // the argument TEXT, if it was given
+	totals, amounts []*boardpb.Count         // of --count and of --add
+	reports         []*boardpb.AttemptReport // one for each attempt, so several in a batch; the first gets the counts
 }
 
 // held is the attempt that gets the counts.
@@ -67,11 +69,13 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 	first, held := news.reports[0], news.held()
 	file := countFileOf(held)
 	a.warnOfTotals(held, news.totals)
-	// Write the totals to the worker's file first, because the job may be stopped while this waits for the board.
+	// The job shares a file of counts with its worker, which delivers whatever the board lacks. Write the totals there
+	// first, because the job may be stopped while this call waits for the board.
 	noted := len(news.totals) > 0 && file.NoteTotals(news.totals, false) == nil
 	if err := a.add(ctx, held, news.amounts); err != nil {
 		return err
 	}
+	// Report the sums of all that the job has added so far. Such a sum takes precedence over a total of the same name.
 	sums := file.Read().Added()
 	first.Counts = slices.Clone(sums)
 	for _, total := range news.totals {
@@ -79,7 +83,8 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 			first.Counts = append(first.Counts, total)
 		}
 	}
-	if inBatch := len(news.reports) > 1; !inBatch && len(news.text)+len(first.Counts) == 0 { // a batch must still say who shares the cost
+	// Without a text or counts, there is nothing to report. A batch reports all the same, to say which items share the cost.
+	if inBatch := len(news.reports) > 1; !inBatch && len(news.text)+len(first.Counts) == 0 {
 		return nil
 	}
 	workerHasCounts := noted || len(sums) > 0
@@ -89,12 +94,13 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 	case err != nil && ctx.Err() == nil:
 		a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
 	case noted && err == nil:
-		_ = file.NoteTotals(news.totals, true) // otherwise the worker repeats them, which adds nothing
+		// Mark the totals as stored. If that fails, the worker sends them again, which does no harm.
+		_ = file.NoteTotals(news.totals, true)
 	}
 	return ctx.Err()
 }
 
-// attemptsToReport returns the job's own attempts, or the one at the key of --claim.
+// attemptsToReport returns a report for the attempt at key, which comes from --claim, or else for each of the job's own attempts.
 func (a *app) attemptsToReport(ctx context.Context, key string) ([]*boardpb.AttemptReport, error) {
 	own := ownAttempts()
 	if key == "" && len(own) == 0 {
@@ -126,7 +132,7 @@ func (a *app) attemptsToReport(ctx context.Context, key string) ([]*boardpb.Atte
 	return []*boardpb.AttemptReport{{Key: key, Generation: generation}}, nil
 }
 
-// report sends the reports, and the text with the first if there is one.
+// report sends the reports to the board. If there is a text, it goes into the first report.
 func (a *app) report(ctx context.Context, text []string, reports []*boardpb.AttemptReport) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -151,7 +157,8 @@ func (a *app) report(ctx context.Context, text []string, reports []*boardpb.Atte
 // batchVariable lists the attempts of a batch as KEY:GENERATION, with spaces between them.
 const batchVariable = "RAFTBOARD_BATCH_ATTEMPTS"
 
-// listAttempts makes the value of batchVariable. The items that do not fit show the progress once the batch has printed something.
+// listAttempts makes the value of batchVariable, and leaves out the attempts that do not fit. Their items show the batch's
+// progress only once the batch has printed something.
 func listAttempts(leases []*client.Lease) string {
 	const room = 30_000 // Windows allows a variable 32,767 characters
 	var list []byte
@@ -161,14 +168,15 @@ func listAttempts(leases []*client.Lease) string {
 	return string(list)
 }
 
-// ownAttempts returns a report for each attempt that this process works on. The others share the progress of the first.
+// ownAttempts returns a report for each attempt that this process works on. In a batch, the later reports refer to the
+// first, whose progress they share.
 func ownAttempts() (reports []*boardpb.AttemptReport) {
 	if handle, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE")); err == nil {
 		return []*boardpb.AttemptReport{{Key: handle.Key, Generation: handle.Generation}}
 	}
 	for entry := range strings.FieldsSeq(cli.Getenv(batchVariable)) {
 		key, number, _ := strings.Cut(entry, ":")
-		generation, _ := strconv.ParseUint(number, 10, 64) // the board refuses 0
+		generation, _ := strconv.ParseUint(number, 10, 64) // a bad number gives 0, which the board refuses
 		report := &boardpb.AttemptReport{Key: key, Generation: generation}
 		if len(reports) > 0 {
 			report.SharesKey, report.SharesGeneration = reports[0].Key, reports[0].Generation

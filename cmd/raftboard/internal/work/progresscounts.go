@@ -35,6 +35,7 @@ func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardp
 		return nil
 	}
 	file := countFileOf(held)
+	// Check that the counts stay within their limits once the amounts are added.
 	known := file.Read()
 	for _, c := range amounts {
 		known.Totals.Add(c.Name, c.Value)
@@ -43,7 +44,8 @@ func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardp
 		file.NoteRefusal()
 		return exitcode.Usagef("use fewer names, or a larger unit", "nothing was added, because %v", err)
 	}
-	if !known.Followed || file.NoteAmounts(amounts) != nil { // a container may see the file, but only to read it
+	// Followed says that a worker reads this file. Even then the write can fail, as in a container that may only read it.
+	if !known.Followed || file.NoteAmounts(amounts) != nil {
 		op := &boardpb.AddCounts{Key: held.Key, Generation: held.Generation, Counts: amounts}
 		return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})
 	}
@@ -51,14 +53,16 @@ func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardp
 	if now.Followed {
 		return nil
 	}
-	// The job has just ended, so the worker may or may not have seen the amounts. Their sums are right either way.
-	if len(now.Added()) == 0 { // its directory is gone too
+	// The job has just ended, so the worker may or may not have seen the amounts. Sending them could add them twice, so send
+	// the sums, which are right either way.
+	if len(now.Added()) == 0 { // the job's directory is gone too
 		now = known
 	}
 	return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: counts.Report(held, now.Added())}})
 }
 
-// deliver sends additions that no worker knows of. A job waits out an outage, because its next step must not be stored without them.
+// deliver sends additions that no worker knows of to the board. Inside a job it waits out an outage, because the job's next
+// step must not be stored without them.
 func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 	if inJob := len(ownAttempts()) > 0; inJob {
 		if err := a.dialForJob(); err != nil {
@@ -70,7 +74,7 @@ func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 	}
 	b, err := a.remote.Board(ctx)
 	if err == nil {
-		_, err = cli.Settled(b.Do(ctx, cmd)) // outside the loop, which may have ended
+		_, err = cli.Settled(b.Do(ctx, cmd)) // not in the job's loop (its session on the board), which may have ended
 	}
 	return err
 }
@@ -81,13 +85,14 @@ func (a *app) warnOfTotals(held *boardpb.LeaseRef, totals []*boardpb.Count) {
 		if doubt := countFileOf(held).Doubt(total); doubt != "" {
 			text := fmt.Sprintf("%s; to add the cost of one call, use --add %s=N", doubt, total.Name)
 			a.console.WarnOfLoss("warning: %s", text)
-			_ = job.StepDirOf(cli.Getenv("RAFTBOARD_IN")).Warn(held.Key + ": " + text) // the attempt's log has it anyway
+			// Let the worker show the warning too. If that fails, the attempt's log still has it.
+			_ = job.StepDirOf(cli.Getenv("RAFTBOARD_IN")).Warn(held.Key + ": " + text)
 		}
 	}
 }
 
-// confirmCounts sends the counts that the command of run has left unsent. It waits as long for the board as a worker
-// that stops would.
+// confirmCounts sends the counts that the job of "raftboard run" has left unsent. It waits a minute for the board, as a
+// stopping worker does.
 func (a *app) confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Count) {
 	if len(totals) == 0 {
 		return

@@ -40,8 +40,9 @@ func handleOf(held *client.Lease) lease.Handle {
 	return lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
 }
 
-// commandContext returns a context that ends when a command must be stopped. As a rule, that is when working ends. But
-// a command that has ended its lease itself may run on to its own end, until aborted ends or the time limit is over.
+// commandContext returns a context that ends when a command must be stopped. As a rule, that is when the context working
+// ends, which it does with the lease. But a command that has ended its lease itself, as by completing its item, may run on
+// until the context aborted ends or the time limit is over.
 func commandContext(working, aborted context.Context, held *client.Lease, timeLimit time.Duration) (context.Context, context.CancelFunc) {
 	began := time.Now()
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(working))
@@ -66,6 +67,7 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 		case <-ctx.Done():
 		}
 	})
+	// Also stop a command that runs on after "raftboard step --wait-for" or "--sleep" has ended its attempt.
 	watcher := time.AfterFunc(firstLookAtBoard, func() { stopAfterWait(ctx, held, stop) })
 	return ctx, func() { unhook(); watcher.Stop(); stop(nil) }
 }
@@ -82,8 +84,8 @@ func endedItself(ctx context.Context, held *client.Lease) bool {
 	return ended
 }
 
-// afterCompletion describes how a command has failed after it completed its item, as "agent && tests" can. It returns
-// nil if the command did not fail.
+// afterCompletion describes how a command has failed after it completed its item. In "agent && tests", for example, the
+// agent completes the item and then the tests fail. It returns nil if the command did not fail.
 func afterCompletion(ending error) error {
 	if _, failed := errors.AsType[*job.ExitError](ending); failed || errors.Is(ending, client.ErrTimeLimit) {
 		return fmt.Errorf("after the completion, %w", ending)
@@ -94,7 +96,8 @@ func afterCompletion(ending error) error {
 	return nil
 }
 
-// requireFinish settles the lease of run --require-finish after the command has exited with exit, which is nil for 0.
+// requireFinish ends "run --require-finish" after the command has exited. It fails the attempt unless the command has ended
+// it itself. exit is nil if the command's status was 0.
 func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease, exit *job.ExitError) error {
 	ended, itself := held.EndedElsewhere(ctx)
 	if !itself {

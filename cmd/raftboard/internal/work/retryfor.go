@@ -15,7 +15,7 @@ import (
 // checkRetryFor refuses a --retry-for that is out of range, or that another flag contradicts.
 func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
 	switch {
-	case !flags.Changed("retry-for"):
+	case !flags.Changed("retry-for"): // there is nothing to check
 	case opts.RetryFor <= 0 || opts.RetryFor > 24*time.Hour:
 		return exitcode.Usagef("--retry-for 30m", "--retry-for %v must be above zero and at most 24h", opts.RetryFor)
 	case opts.MaxAttempts == 1:
@@ -39,10 +39,12 @@ func withKind(err error) error {
 	return err
 }
 
-// statusNotFound is how a shell exits that did not find a program.
+// statusNotFound is the exit status of a shell that did not find a program.
 const statusNotFound = 127
 
-// lacksProgram tells that this machine cannot run the job at all. Under --retry-for, that would look like an outage for the whole time.
+// lacksProgram tells whether this machine seems unable to run the job at all: a program was not found, and no job has
+// succeeded yet. It applies only under --retry-for, which would take such failures for an outage, and retry for its whole
+// time.
 func (w *workRun) lacksProgram(err error) bool {
 	exit, exited := errors.AsType[*job.ExitError](err)
 	notFound := exited && exit.Status == statusNotFound
@@ -58,7 +60,8 @@ func (e missingProgramError) Error() string {
 
 func (missingProgramError) Unwrap() error { return job.ErrNotStarted }
 
-// retryRules is for the prompt of an agent, which would otherwise be started many times for an item that it knows to be bad.
+// retryRules returns the lines of an agent's prompt that tell it to park a bad item. Without them, --retry-for would start
+// the agent many times for an item that the agent knows to be bad.
 func (w *workRun) retryRules() string {
 	if w.retryFor == 0 {
 		return ""

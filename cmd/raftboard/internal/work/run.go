@@ -113,10 +113,12 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 	cli.SurviveClosedOutput()
 	c := &cli.Taker{Remote: a.remote, Board: b, TTL: cli.LoopTTL(f.ttl)}
 	defer c.Close(ctx)
-	// The lease belongs to the child's life, not to ours: it stays renewed while the child winds up.
+	// The lease must stay renewed while an interrupted command shuts down, so the context work does not end with ctx. Until
+	// the lease is granted there is no command, so for that time an interrupt does cancel work. stay cuts this link, and
+	// returns false if the interrupt came first.
 	work, leave := context.WithCancel(context.WithoutCancel(ctx))
 	defer leave()
-	stay := context.AfterFunc(ctx, leave) // until it is granted there is nothing to wind up
+	stay := context.AfterFunc(ctx, leave)
 	r, err := a.take(work, c, []string{f.claim}, f.claimFlags)
 	if !stay() {
 		return ctx.Err()
@@ -124,6 +126,8 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 	if err != nil {
 		return err
 	}
+	// The guard is a second process that cleans up if this one is killed. Tell it the loop (the session) that holds the
+	// lease.
 	guard.WatchLoop(c.Loop.ID())
 	lease := c.Loop.Held(r.GetKey(), r.GetGeneration())
 	if lease == nil {
@@ -149,7 +153,7 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 	return a.child(ctx, f, lease, guard, argv)
 }
 
-// child runs the command and settles the lease by how it ended.
+// child runs the command. Depending on how the command ends, it then completes, fails or releases the item.
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
 	var process *job.Process
 	var relay job.Relay
@@ -165,6 +169,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		a.console.Warn("the command does not run again, because this machine has kept its output")
 		return a.finishStored(ctx, f, lease, done, err)
 	}
+	// moving is the context for the transfer of files.
 	moving, stopMoving := withLease(ctx, lease)
 	defer stopMoving()
 	if err := files.fetch(moving); err != nil {
@@ -175,9 +180,11 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if err == nil {
 		defer cleanUp()
 		cmd := program.Command(argv...)
-		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0")) // inside a job, it runs in that job's slot
+		// The slot is the number of a worker's parallel job. If run is itself inside such a job, the command keeps that
+		// number.
+		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"))
 		cmd.Env = append(cmd.Env, strictEnv(f.strict))
-		// A terminal's input would be taken from the shell once run is in the background.
+		// Pass on stdin unless it is a terminal. If run is in the background, the command would take typed input away from the shell.
 		if !a.console.StdinTerminal {
 			cmd.Stdin = os.Stdin
 		}
@@ -189,6 +196,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 	var exit *job.ExitError
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
+	// Wait for the command. Then let its running steps finish, and store those that an outage has kept from the board.
 	err = job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
 	job.StepDirOf(files.in).Finish(moving, err, files.show)
 	storing, stopStoring := context.WithTimeout(ctx, max(cli.LastWords, a.g.Timeout)) // unlike a worker, run does not wait out an outage
@@ -203,11 +211,11 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	// These are functions, because endedItself may read the item from the board.
 	exitedUnfinished := func() bool { return err == nil && f.requireFinish && !endedItself(ctx, lease) }
 	settlesItself := func() bool { return f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) }
-	// Without the login, a failure is probably not the item's.
+	// If the user's login has gone meanwhile, the command has probably failed for that reason. So release the item instead of failing it.
 	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || exitedUnfinished()) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
-	// A command that could not store its files has left its completion to us, and may have failed for that alone.
+	// A command that could not store its files has left its completion to this process, and may have failed for that alone.
 	_, left, intact := job.LeftCompletion(files.out)
 	failureExcused := intact && commandFailed(err)
 	if left && (err == nil || failureExcused) && !endedItself(ctx, lease) {
@@ -215,6 +223,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		done, err = files.store(ctx, done, err, err != nil)
 		return a.finishStored(ctx, f, lease, done, err)
 	}
+	// In these cases, run stores no result. files.store then only deals with the files that the command has left. It returns
+	// another error than failure if it has something to say about them.
 	if err != nil || settlesItself() {
 		failure := cmp.Or[error](err, &job.UnfinishedError{})
 		if _, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure)); noted != failure {
@@ -222,7 +232,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		}
 	}
 	switch exited := err == nil || errors.As(err, &exit); {
-	case afterWait(err) != nil: // the wait has said why
+	case afterWait(err) != nil: // step --wait-for or --sleep has ended the command, and has printed why
 		return cmp.Or[error](a.finish(f, lease, afterWait(err)), &exitcode.Silent{Status: exitcode.State})
 	case exited && settlesItself():
 		return a.requireFinish(ctx, f, lease, exit)
@@ -264,6 +274,7 @@ func (a *app) finishWell(ctx context.Context, f *runFlags, files jobFiles) (err 
 	return a.finishStored(ctx, f, lease, done, err)
 }
 
+// finishStored ends an attempt after the upload of its files. unstored is the error of that upload, or nil.
 func (a *app) finishStored(ctx context.Context, f *runFlags, lease *client.Lease, done client.Done, unstored error) error {
 	if where, is := errors.AsType[*kept.Error](unstored); is {
 		a.console.WarnOfLoss("%s", where.Where)
@@ -314,15 +325,19 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 		failure = failkind.Check(errors.New("the result could not be read"))
 	}
 	var pause time.Duration
-	if f.next != "" { // or the next command would get the same item at once
+	// Delay a failed item, because otherwise the next "run --next" would get the same item at once.
+	if f.next != "" {
 		pause = lease.RetryAfter()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, withKind(failure), pause)
+	// r is nil if this process did not end the attempt. A postponement with an r is run's own, not the command's, and is
+	// reported below.
 	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil && (outcome != client.AttemptPostponed || r == nil) {
 		return overruled
 	}
+	// The lease was already over: either it was lost, or the command ended it itself.
 	if r == nil && err == nil {
 		if err = a.leaseLost(lease, fate); outcome != client.AttemptLost && endedItself(ctx, lease) {
 			err = &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),

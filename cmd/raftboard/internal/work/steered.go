@@ -11,8 +11,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file has what the commands that claim items share about time limits and retries: the flag --time-limit, and the
-// lines that tell of both in a claim's output.
+// The commands that claim items share this file. It has the flag --time-limit, and the lines of a claim's output that
+// mention a time limit or an earlier "raftboard retry".
 
 func declareTimeLimit(flags *pflag.FlagSet, limit *time.Duration) {
 	flags.DurationVar(limit, "time-limit", 0, "fail an attempt that takes longer than this, even if it is renewed (default: no limit)")
@@ -25,7 +25,7 @@ func checkTimeLimit(flags *pflag.FlagSet, limit time.Duration) error {
 	return nil
 }
 
-// retriedText says who sent an item back and why, or is "".
+// retriedText says who put an item back into the queue and why, or is "".
 func retriedText(r *boardpb.Retried) string {
 	switch {
 	case r == nil:
@@ -36,7 +36,8 @@ func retriedText(r *boardpb.Retried) string {
 	return "retried by " + r.GetBy() + ": " + r.GetNote()
 }
 
-// steeredText adds lines to a grant for its time limit, and for what a retry passes on.
+// steeredText returns the lines that the output of a granted claim gains: its time limit, and, if somebody has retried the
+// item, that person's note and the earlier result.
 func steeredText(grant *boardpb.Result) (text string) {
 	if ms := grant.GetTimeLimitInMs(); ms > 0 {
 		text += "\ntime limit: the attempt fails in " + render.Duration(ms)

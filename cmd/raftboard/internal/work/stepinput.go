@@ -12,13 +12,13 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// "raftboard step" may stand in a pipeline. When a later attempt skips the step, its standard input must be treated as
-// the step's command treated it. This file finds out how that was, and keeps a step from deadlocking with a wait in the
-// same pipeline.
+// "raftboard step" runs a command once, and later attempts skip it. A step may stand in a shell pipeline, so a skipped step
+// must consume its standard input if, and only if, the command did. This file finds out whether the command did. It also
+// keeps a step from deadlocking with a "step --wait-for" or "--sleep" in the same pipeline.
 
-// usedInputMark ends the stored JSON of a step whose command has read its standard input to the end. Only such a step
-// reads its input when it is skipped: any other may share the input with a "while read" loop, or have an input that
-// never ends. The mark is white space, so the value stays a plain string for every other reader, and for older workers.
+// usedInputMark ends the stored JSON of a step whose command has read its standard input to the end. Only such a step reads
+// its input when it is skipped. Any other step may share the input with a "while read" loop, or have an input that never
+// ends. The mark is white space, so the value stays a plain string for every other reader, and for older workers.
 const usedInputMark = "\t"
 
 // hasInputLeft tells whether standard input is a pipe or a file that has not come to its end. It reads nothing.
@@ -70,6 +70,7 @@ func (a *app) passGate(ctx context.Context) (leave func(), err error) {
 		return leave, err
 	}
 	ctx, stop := context.WithCancel(ctx)
+	// Whenever a wait is under way and the pipe is still empty, unregister the step, and register it again after the wait.
 	go func(leave func()) {
 		for concurrent.Sleep(ctx, 50*time.Millisecond) == nil {
 			if dir.Waits() && a.stillLacksInput() {
@@ -82,6 +83,7 @@ func (a *app) passGate(ctx context.Context) (leave func(), err error) {
 	return stop, nil
 }
 
+// lacksInput tells whether standard input is a pipe that is open, but empty for now.
 func (a *app) lacksInput() bool {
 	file, isFile := a.console.Stdin.(*os.File)
 	return isFile && a.hasInputLeft() && platform.PipeWouldBlock(file)

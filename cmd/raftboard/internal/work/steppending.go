@@ -13,13 +13,14 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// storePendingSteps stores the finished steps of a job that was stopped because no node renewed its lease. The worker's
-// clock has ended the lease, but on the board it usually outlasts an outage. If it does not, the board refuses the
-// steps.
+// storePendingSteps stores the finished steps of a job that was stopped because no node renewed its lease. The lease has run
+// out by the worker's own clock, but on the board a lease usually outlasts an outage. If this one has not, the board refuses
+// the steps. The argument in is the job's $RAFTBOARD_IN.
 func storePendingSteps(ctx context.Context, in string, lease *client.Lease, warn func(string)) {
 	if ended := lease.Ended(); !ended.OwnClock || ended.Cause != boardpb.EndedBy_ENDED_BY_EXPIRED {
 		return
 	}
+	// The job's unsent counts, such as tokens or dollars, are stored together with the steps.
 	spent := counts.Report(lease.For(), job.CountFileOf(in, lease.For()).Read().Unsent())
 	for _, op := range job.StepDirOf(in).Pending(lease.For()) {
 		if err := storeAfterOutage(ctx, lease, op, spent); err != nil {

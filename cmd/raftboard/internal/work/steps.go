@@ -92,7 +92,8 @@ func (a *app) explainingDelays(ctx context.Context, step string) context.Context
 	})
 }
 
-// dialForJob connects without waiting for a node to answer. Connect would fail the job during an outage.
+// dialForJob connects without waiting for a node to answer. The usual a.remote.Connect does wait, and so would fail the job
+// during an outage.
 func (a *app) dialForJob() error {
 	if a.remote.Conn != nil {
 		return nil
@@ -104,7 +105,10 @@ func (a *app) dialForJob() error {
 	return err
 }
 
+// step runs argv as the step with this name, unless the board already has that step's output. Either way it prints the
+// output.
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
+	// Until leaveGate is called, a --wait-for or --sleep elsewhere in the job does not end the job.
 	leaveGate, err := a.passGate(ctx)
 	if err != nil {
 		return err
@@ -119,7 +123,9 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		if output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
 			return nil, errChangedFiles
 		}
-		if err == nil { // without this copy, the step is still stored unless an outage outlasts the lease
+		// Save a copy of the output, which the worker stores if an outage makes it stop the job. An error here is ignored:
+		// without the copy, the step is still stored unless an outage outlasts the lease.
+		if err == nil {
 			dropPending, _ = job.StepDirOf(cli.Getenv("RAFTBOARD_IN")).KeepPending(held.Ref(), &boardpb.StepValue{Name: name, Value: output})
 		}
 		stopNotice = time.AfterFunc(10*time.Second, func() {
@@ -128,6 +134,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		return output, err
 	})
 	leaveGate()
+	// Only a step that was stopped still needs its saved copy.
 	if wasStopped := err != nil && ctx.Err() != nil; !wasStopped {
 		dropPending()
 	}
@@ -147,6 +154,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	if !ran {
 		countFileOf(held.Ref()).NoteSkippedStep()
 	}
+	// The mark says that the skipped command had read all of its standard input.
 	if !ran && bytes.HasSuffix(value, []byte(usedInputMark)) {
 		if err := a.discardInput(ctx, name); err != nil {
 			return err
@@ -163,9 +171,10 @@ var (
 	errChangedFiles = errors.New("is not stored, because the job's files changed while it ran")
 )
 
-var inCache = lazyregexp.New(`(^|/)(__pycache__|\.\w*cache)/`) // constant: tools fill these again by themselves
+var inCache = lazyregexp.New(`(^|/)(__pycache__|\.\w*cache)/`) // constant: matches files in caches, which tools fill again by themselves
 
-// filesOfJob lists the files that become a part of the result. An attempt that skipped their step would lack them.
+// filesOfJob lists the files that become a part of the job's result. A step that changes them is not stored, because an
+// attempt that skipped the step would lack those changes.
 func filesOfJob() []job.File {
 	files := append(job.ListFiles(cli.Getenv("RAFTBOARD_OUT")), job.ListFiles(cli.Getenv("RAFTBOARD_WORK_TREE"))...)
 	return slices.DeleteFunc(files, func(f job.File) bool { return inCache.MatchString(f.Name) })
@@ -190,9 +199,11 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	case len(out) > state.MaxValueBytes:
 		return nil, fmt.Errorf("the output of the step %q is too large, at over 1 MiB; %w", name, errUnfitOutput)
 	case failed:
-		_, _ = a.console.Stdout.Write(out) // it may say why
+		_, _ = a.console.Stdout.Write(out) // the output may say why the command failed
 		return nil, &exitcode.Silent{Status: exit.Status}
-	case ctx.Err() != nil, err != nil && !errors.Is(err, exec.ErrWaitDelay): // a command that was stopped halfway may still exit with 0
+	// Either the step was stopped, in which case even a command that exits with 0 may be half done, or the command could not
+	// be run. ErrWaitDelay only means that a background process still has the output open.
+	case ctx.Err() != nil, err != nil && !errors.Is(err, exec.ErrWaitDelay):
 		return nil, cmp.Or(ctx.Err(), err)
 	case !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0:
 		return nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
@@ -207,7 +218,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	return value, nil
 }
 
-// stepOutput collects a step's output. Its Write fails, which closes the pipe, once it has more than any board takes.
+// stepOutput collects a step's output. Once that is larger than any board accepts, Write fails, which closes the pipe.
 type stepOutput []byte
 
 func (o *stepOutput) Write(p []byte) (int, error) {
@@ -255,7 +266,8 @@ raftboard steps claims/half`,
 	return c
 }
 
-// asOneRow replaces the steps whose names have a prefix with one row that sums them up. Their names are only hashes.
+// asOneRow replaces the steps whose names have a prefix with one row that sums them up. Their names are only hashes. The row
+// has their total size, and the other details of the newest.
 func asOneRow(rows []*wirepb.StepRow, prefix, label string) (shown []*wirepb.StepRow) {
 	sum := &wirepb.StepRow{}
 	for _, row := range rows {

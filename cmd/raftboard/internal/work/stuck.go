@@ -16,10 +16,12 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// listCauses has a line for each item that keeps a queue from finishing. On a terminal, items with one reason share a line.
+// listCauses returns a line for each item that keeps a queue from finishing. On a terminal, where d.folder is set, items
+// with the same reason share a line. parkedShown says that the queue's own parked items have been printed already, so they
+// are left out.
 func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string {
 	var reasons []repeats.Text
-	var keys []string // of each reason
+	var keys []string // keys[i] lists the items that have reasons[i]
 	for _, item := range e.Causes {
 		if parkedShown && item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && keyset.Match(e.Pattern, item.GetKey()) {
 			continue
@@ -48,8 +50,11 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	var hints []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
+		// The hint needs a pattern that lists all the parked items. The worker's own pattern will not do if one of them is a
+		// prerequisite from another queue. The hint then has that item's key if it is the only one, and otherwise a
+		// placeholder.
 		pattern := e.Pattern
-		if slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) }) { // a prerequisite from another queue
+		if slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) }) {
 			pattern = "PATTERN"
 			if len(parked) == 1 && e.Parked == 0 {
 				pattern = parked[0]
@@ -62,7 +67,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		hints = append(hints, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", retry, pattern))
 	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
-		key := "KEY" // the worker's pattern would also reach items that were cancelled for good
+		key := "KEY" // not the worker's pattern, which would also match items that are meant to stay cancelled
 		if len(cancelled) == 1 {
 			key = cancelled[0]
 		}
@@ -79,7 +84,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	if e.Parked+e.Stuck > 0 {
 		lines = append(lines, fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes))
 	}
-	if e.Stranded != nil {
+	if e.Stranded != nil { // some items have files that no worker's disk can hold
 		lines = append(lines, diskname.StrandedText(e.Stranded))
 		hints = append(hints, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
 	}

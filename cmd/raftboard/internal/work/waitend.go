@@ -30,11 +30,14 @@ import (
 // file in the job's directory, or through the board if it cannot write there. This file has both sides of that.
 
 const (
-	// endsJobVariable holds the job's lease if its worker also watches the board for a wait that has ended the attempt.
+	// endsJobVariable is set to the job's lease by a worker that also polls the board to see whether a wait has ended the
+	// attempt.
 	endsJobVariable = "RAFTBOARD_ENDS_AT_WAIT"
-	// endedAtWait begins the reason with which a wait fails the item of such a job, if it cannot leave a note for the worker.
+	// A wait that cannot leave a file for such a worker fails the item on the board instead. Its reason begins with
+	// endedAtWait.
 	endedAtWait = "a wait has ended the job: "
-	// lingerTime lets a program that a library has suspended run its finally blocks.
+	// lingerTime is how long the worker waits before it stops such a job. A program that waits through a client library
+	// needs that time to run its finally blocks.
 	lingerTime = 3 * time.Second
 	// The worker reads a running job's item at growing intervals, so a short job costs no read, and a long one few.
 	firstLookAtBoard, rarestLookAtBoard = 3 * time.Second, 15 * time.Second
@@ -45,14 +48,14 @@ type waitError struct {
 	error
 	verdict    job.Verdict
 	onBoard    bool   // the attempt has already ended on the board
-	failedWait string // the name of the wait if it lacks results
+	failedWait string // the name of the wait, if it has failed because some of its items have no result
 }
 
 func (e *waitError) Unwrap() error { return e.error }
 
-// TellWorker tells the worker how a raftboard post or step inside its job has ended, even for a mistake in the flags.
-// Call it once the error has been printed. After a wait that gave no results, it does not return, because the shell
-// would go on to its next line.
+// TellWorker tells the worker how a "raftboard post" or "raftboard step" inside its job has ended, even if the error is a
+// mistake in the flags. Call it once the error has been printed. After a wait that gave no results, it does not return,
+// because the shell would go on to its next line.
 func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, args []string, err error) {
 	switch cmd.CommandPath() {
 	case "raftboard post":
@@ -60,6 +63,7 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesChildForGood(refused.Result) {
 			job.OwnStepDir().NoteRefusedChild(job.RefusedChild{Reason: reasonFor(err), Status: int(exitcode.From(refused))})
 		}
+		// The job may be about to wait for the items of such a post. That wait must know if the post has failed.
 		if printsKeys || hasFlag(args, "--child") || hasFlag(args, "--ask") {
 			if unnoted := job.OwnStepDir().NotePost(args, reasonFor(err)); unnoted != nil {
 				console.WarnOfLoss("warning: a wait of this job will not know that this post has failed: %v", unnoted)
@@ -111,6 +115,7 @@ func endJob(ctx context.Context, cause error) {
 	if !known { // the command line is wrong, and will be so in every attempt
 		ending = &waitError{verdict: job.Park}
 	}
+	// Give the job's running steps and posts time to finish. A wait that is inside a step would only wait for itself.
 	if !job.InStep() {
 		patient, cancel := context.WithTimeout(ctx, steps.Grace)
 		_ = dir.AwaitCalls(patient) // a step that takes longer runs again
@@ -125,7 +130,8 @@ func endJob(ctx context.Context, cause error) {
 	}
 }
 
-// afterWait turns the ending of a command that a wait has ended into the error of a work function. For any other it returns nil.
+// afterWait takes the error with which a command has ended. If a wait has ended the command, it returns the error that tells
+// the client what to do with the item. Otherwise it returns nil.
 func afterWait(ending error) error {
 	wait, is := errors.AsType[*job.EndedByWait](ending)
 	switch {
@@ -141,9 +147,9 @@ func afterWait(ending error) error {
 	return wait
 }
 
-// afterRefusedChild parks the item if the command has failed because the board refused a child item, and would do so in
-// every attempt. It takes that for the cause if the command has exited with the status of that post, as a shell does
-// under set -e. in is the command's $RAFTBOARD_IN.
+// afterRefusedChild returns an error that parks the item if the command has failed because the board refused a child item,
+// and would do so in every attempt. The refusal counts as the cause if the command has exited with the same status as the
+// refused "raftboard post", as a shell does under set -e. The argument in is the command's $RAFTBOARD_IN.
 func afterRefusedChild(in string, ending error) error {
 	exit, exited := errors.AsType[*job.ExitError](ending)
 	if !exited {
@@ -155,9 +161,9 @@ func afterRefusedChild(in string, ending error) error {
 	return ending
 }
 
-// stopAfterWait stops a job that runs on although a wait has ended its attempt on the board, and has left no file for
-// the worker. That can be a program that has caught its suspension, or a shell in a container. No renewal tells of an
-// attempt that its own job has ended, so this polls the item.
+// stopAfterWait stops a job that runs on although a wait has ended its attempt on the board. That happens if the wait has
+// left no file for the worker: in a program that has caught the exception which suspends it, or in a shell in a container.
+// Renewing a lease does not reveal that the job itself has ended the attempt, so stopAfterWait polls the item.
 func stopAfterWait(ctx context.Context, held *client.Lease, stop context.CancelCauseFunc) {
 	q := &wirepb.LeasesQuery{Pattern: held.Key(), Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
 		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}
@@ -177,7 +183,7 @@ func stopAfterWait(ctx context.Context, held *client.Lease, stop context.CancelC
 func waitThatEnded(item *boardpb.Lease, generation uint64) *job.EndedByWait {
 	for _, p := range item.GetPrevious() {
 		switch {
-		case p.Generation != generation:
+		case p.Generation != generation: // another attempt
 		case leaseinfo.Suspension(p) != "":
 			return &job.EndedByWait{Verdict: job.Suspend, Reason: p.Reason}
 		case strings.HasPrefix(p.Reason, endedAtWait):
@@ -187,7 +193,7 @@ func waitThatEnded(item *boardpb.Lease, generation uint64) *job.EndedByWait {
 	return nil
 }
 
-// notDoneYet is how run ends if its job waits. Status 0 would let "run … && deploy" go on.
+// notDoneYet is the error of "raftboard run" if its job waits. Status 0 would let "run … && deploy" go on.
 func (a *app) notDoneYet(key string) error {
 	a.console.WarnOfLoss("%s", a.console.Hint("waiting $key, which used no attempt; {waits $key} shows for what. "+
 		"To go on when the wait is over, repeat this command with --wait forever", key))

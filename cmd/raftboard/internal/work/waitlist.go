@@ -42,7 +42,7 @@ raftboard waits claims/later`,
 			if !a.console.Out.Machine() {
 				defer a.remarkOnWaits(q, all)
 			}
-			if q.List == wirepb.WaitsQuery_LIST_UNSPECIFIED {
+			if q.List == wirepb.WaitsQuery_LIST_UNSPECIFIED { // neither NAME nor --children was given
 				return a.console.Out.Print(viewOfWaits(q.Key, all))
 			}
 			return a.console.Out.Print(viewOfAwaited(q.Key, all))

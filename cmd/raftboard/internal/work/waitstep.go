@@ -79,6 +79,8 @@ func (w *stepWait) run(ctx context.Context, c *cobra.Command, args []string) err
 		return nil
 	}
 	ending := w.judge(err)
+	// The worker must hear that the wait has failed. If it cannot read a file from this process, but does poll the item,
+	// then end the attempt on the board.
 	if !ending.onBoard && workerReadsBoard() && !workerReadsNotes() {
 		ending.onBoard = w.failOnBoard(ctx, loop, ending)
 	}
@@ -102,7 +104,7 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 	case slices.ContainsFunc(w.lists, func(list string) bool { return strings.HasPrefix(list, "--") }):
 		return exitcode.Usagef(`put a variable in quotes, as in --wait-for "$keys"`, "--wait-for is followed by another flag instead of its keys")
 	case hasTimeout: // a typed --timeout limits the wait, so each call to the board keeps its usual timeout
-		w.opts.Timeout = cmp.Or(w.g.Timeout, -1) // in the options, 0 is no limit
+		w.opts.Timeout = cmp.Or(w.g.Timeout, -1) // --timeout 0 becomes -1, because 0 would mean no limit in the options
 		flag := c.Flag("timeout")
 		return flag.Value.Set(cmp.Or(cli.Getenv(cli.VariableOf(flag)), flag.DefValue))
 	}
@@ -113,7 +115,8 @@ func (w *stepWait) wait(ctx context.Context, loop *client.Loop, moreKeys []strin
 	if job.InStep() {
 		return steps.WaitInStep(w.name, cli.Getenv(posts.StepVariable))
 	}
-	keys, err := w.readKeys(moreKeys) // first, because closeGate would hold back a post that writes the keys to our stdin
+	// Read the keys first, because closeGate would hold back a "raftboard post" that writes them to our standard input.
+	keys, err := w.readKeys(moreKeys)
 	if err != nil {
 		return err
 	}
@@ -133,7 +136,7 @@ func (w *stepWait) wait(ctx context.Context, loop *client.Loop, moreKeys []strin
 	if err != nil {
 		return err
 	}
-	w.openGate() // before the output, which a step may be waiting to read
+	w.openGate() // do this before printing, because a step that is held back may be the reader of the output
 	if w.sleep == nil && len(keys) == 0 {
 		w.console.WarnOfLoss("note: the wait %s has no items, so the job goes on", w.name)
 	}
@@ -141,7 +144,7 @@ func (w *stepWait) wait(ctx context.Context, loop *client.Loop, moreKeys []strin
 }
 
 func (w *stepWait) readKeys(more []string) (keys []string, _ error) {
-	const byteOrderMark = '\ufeff' // "$(cat FILE)" keeps it
+	const byteOrderMark = '\ufeff' // "$(cat FILE)" passes on the mark that a file may begin with
 	for _, list := range slices.Concat(w.lists, more) {
 		if list == userfile.Standard {
 			text, err := w.console.In.Text(list)
@@ -160,6 +163,8 @@ func (w *stepWait) readKeys(more []string) (keys []string, _ error) {
 
 // closeGate lets the job's running steps and posts finish, and holds back new ones, because this wait may end the job.
 func (w *stepWait) closeGate(ctx context.Context) (err error) {
+	// The gate consists of files in the job's directory. If the worker does not share that, there is no gate, and openGate
+	// does nothing.
 	if w.openGate = func() {}; !workerReadsNotes() {
 		w.console.Warn("warning: this wait does not let running steps and posts finish, because it cannot write beside $RAFTBOARD_IN")
 		return nil
@@ -178,7 +183,7 @@ func (w *stepWait) checkJob(ctx context.Context) error {
 		}
 		return err
 	}
-	const named = 3
+	const named = 3 // the most changed files that the error names
 	if files := job.ListFiles(cli.Getenv("RAFTBOARD_OUT")); len(files) > 0 {
 		return fmt.Errorf("RAFTBOARD_OUT has %s, so %w", board.SomeOf([]string{files[0].Name}, uint64(len(files))), steps.WaitAfterFiles(w.name))
 	}
@@ -195,7 +200,7 @@ func (w *stepWait) print(got *client.Waited) error {
 	}
 	for _, row := range got.Items {
 		line := render.From(jsonform.AwaitedRow(row))
-		if len(row.Result) == 0 { // as in the lines of needs
+		if len(row.Result) == 0 { // print "result": null, as "raftboard needs" does
 			line = append(line, render.Obj("result", jsonform.Raw(nil))...)
 		}
 		if err := w.console.Out.Stream(line, row.Key, nil, nil); platform.IsErrno(err, syscall.EPIPE) { // the reader has had enough

@@ -16,7 +16,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// A job that waits runs again from the top, and under work --git in a new work tree. So a wait is refused if the job
+// A job can wait with "raftboard step --wait-for" or "--sleep". It is then ended, and later runs again from the top.
+// Under work --git it gets a new work tree for that, and would lose its changes. So a wait is refused if the job
 // has already changed its tree. This file records the tree's state before the job starts, and compares it at a wait.
 
 // treeCheckVariable is set under work --git, to the path of this program. Before a client library waits, it runs that
@@ -25,11 +26,11 @@ const treeCheckVariable = "RAFTBOARD_TREE_CHECK"
 
 func treeStateFile(dir job.StepDir) string { return filepath.Join(string(dir), "tree-state") }
 
-// noteTreeState records what a work tree holds before the command runs, and returns the variable for that command.
-// It ignores errors, because they concern only a job that waits: that job finds no record, and fails.
+// noteTreeState records what a work tree holds before the command runs, and returns treeCheckVariable as NAME=VALUE for the
+// command's environment. It ignores errors, because they concern only a job that waits: that job finds no record, and fails.
 func noteTreeState(ctx context.Context, tree string, dir job.StepDir) (variable string) {
 	if state, err := gitrepo.StateOf(ctx, tree); err == nil {
-		text, _ := json.Marshal(state) // it has only texts
+		text, _ := json.Marshal(state) // it cannot fail, because the state has only strings
 		_ = os.WriteFile(treeStateFile(dir), text, 0o644)
 	}
 	self, err := os.Executable()

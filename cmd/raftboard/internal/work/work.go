@@ -112,6 +112,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	case f.ttlSet:
 		c.TTL = cli.LoopTTL(f.ttl)
 	default:
+		// Without --ttl, the namespace decides how long the lease lasts, and the loop's TTL must suit that.
 		if err := c.SizeLoop(ctx, f.wait, func() time.Duration { return a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)) }); err != nil {
 			return err
 		}
@@ -287,6 +288,7 @@ raftboard release claims/lint --loop $LOOP`,
 		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
 			key, postpones, pauses := cli.KeyOf(args), c.Flags().Changed("retry-after"), c.Flags().Changed("pause-worker")
+			// A delay of 0 would count as none, so each flag that was given gets a small delay at least.
 			if postpones {
 				retryAfter = cmp.Or(retryAfter, time.Millisecond)
 			}
@@ -419,12 +421,13 @@ func (a *app) unparkCommand() *cobra.Command {
 	return c
 }
 
-// lease sends a command about one leased key and prints its answer.
+// lease sends a command about one leased key and prints its answer. did is the verb for that line, such as "completed".
 func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) error {
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
 	}
 	send := a.remote.ApplyInLoop
+	// These commands do not come from the lease's holder, so they need no loop.
 	if cmd.GetForceRelease() != nil || cmd.GetReopen() != nil || cmd.GetUnpark() != nil {
 		send = a.remote.Apply
 	}
@@ -438,6 +441,7 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 	if cmd.GetRelease().GetPauseWorkerMs() > 0 && r.GetMessage() != "" {
 		a.console.Warn("note: %s", r.GetMessage())
 	}
+	// Under work --git, a completion is only an offer. It counts once the worker has merged the job's changes.
 	if attempttext.Offered(r) {
 		return a.console.PrintResult(r, "offered "+key+"; "+attempttext.AfterOffer)
 	}

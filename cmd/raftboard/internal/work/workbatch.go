@@ -18,7 +18,7 @@ import (
 )
 
 // batchGrace is how much longer than --time-limit the board lets a batch last. The worker stops the command at the
-// limit, which can take 12 s, and then needs the leases to store the results that the command had printed.
+// limit. That can take 12 s, and the worker then must still hold the leases to store the results that the command had printed.
 const batchGrace = 20 * time.Second
 
 func checkBatch(size int, runner *job.Runner) error {
@@ -64,7 +64,9 @@ func (w *workRun) workInBatches(b *client.Board, opts client.WorkOptions, size i
 	return b.WorkBatch(w.claiming, opts, size, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
 		w.runner.Guard.WatchLoop(leases[0].Loop().ID())
 		if w.loopPerItem {
-			w.forgetLoopAfter(append(leases[0].Loop().Leases(), leases...)...) // a retried item may wait there for the next call
+			// Wait for all leases of the loop (the session), not only for this batch. The loop may also hold a retried item,
+			// which runs alone in the next call of this function.
+			w.forgetLoopAfter(append(leases[0].Loop().Leases(), leases...)...)
 		}
 		if err := w.checkLogin(); err != nil {
 			return nil, err
@@ -81,6 +83,8 @@ func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
 	}
 	dirs, release := w.makeDirs()
 	defer release()
+	// This machine may have kept the output of some items from an earlier attempt. fresh is the other items, which need the
+	// command.
 	if fresh := w.storeKeptOfBatch(dirs, results); len(fresh) > 0 {
 		w.runBatch(leases, dirs, fresh)
 		w.storeBatch(dirs, fresh)
@@ -91,13 +95,13 @@ func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
 	return results
 }
 
-// runBatch fills in the results, without their files.
+// runBatch runs the command and fills in the results. It does not upload their files.
 func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []client.ItemResult) {
 	running, stop := w.batchContext(leases)
 	defer stop()
 	w.fetchBatch(running, dirs, results)
 	var lines bytes.Buffer
-	var given []*client.ItemResult
+	var given []*client.ItemResult // the items that the command gets
 	var keys []string
 	for i := range results {
 		if item := &results[i]; item.Err == nil {
@@ -133,6 +137,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		if err := count(item.Lease, answer.Counts); err != nil {
 			w.display.sayLost(fmt.Sprintf("warning: a count of %s was not stored: %v", item.Lease.Key(), err))
 		}
+		// An item that the command has not answered gets the error of the command as a whole.
 		err := failure
 		switch {
 		case answer.Park:
@@ -149,7 +154,8 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	}
 }
 
-// count reports the counts of an answer one by one, so that a bad one costs neither the others nor the result.
+// count reports the counts in a command's answer, such as tokens. It sends them one by one, so that a bad count loses
+// neither the other counts nor the result.
 func count(lease *client.Lease, counts json.RawMessage) (err error) {
 	var totals map[string]any
 	if counts != nil && json.Unmarshal(counts, &totals) != nil {
@@ -174,6 +180,7 @@ func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context
 		overdue = time.After(w.timeLimit)
 	}
 	go func() {
+		// Wait for one item after the other to stop needing the command. After the last one, stop the command.
 		var cause error
 		for _, lease := range leases {
 			needed, release := commandContext(lease.Context(), w.aborted, lease, 0)

@@ -40,21 +40,21 @@ const eraseLine = "\r\x1b[K"
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
-	retriesFor bool          // --retry-for is set; only then is the pause after a failure all that an item waits for
+	retriesFor bool          // --retry-for is set; without it, a failed item may wait for longer than its pause
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
-	postponed  *rate.Limiter // of the lines about postponements and waits, which may go on all night
+	postponed  *rate.Limiter // limits the lines about postponements and waits, which may go on all night
 
 	folder *repeats.Folder // folds repeated failures; nil if every attempt is shown. It prints, so call it without mu
-	jobs   sync.Map        // the folder's jobs by attemptID
+	jobs   sync.Map        // the *repeats.Job of each running attempt, by attemptID
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
 	status    string // the line that the terminal shows
-	buffer    []byte // of linesOf, so that endless output makes no garbage
-	logged    string // the counts that the log got last
+	buffer    []byte // linesOf reuses it, so that endless output makes no garbage
+	logged    string // the counts in the last line of progress, if stderr is no terminal
 	loggedAt  time.Time
 	warnedAt  map[boardpb.Code]time.Time
-	explained map[string]bool // the reasons for waiting that were given, and whether each was a pause
+	explained map[string]bool // the reasons for waiting that were printed; true if the reason is a stopped queue
 }
 
 // say prints one message.
@@ -114,6 +114,7 @@ type attemptID struct {
 	number uint32
 }
 
+// attempt prints the line about an attempt that has ended, unless that line is not worth showing.
 func (d *workDisplay) attempt(at client.Attempt) {
 	stored, _ := d.endings.LoadAndDelete(attemptID{at.Key, at.Number})
 	ending, _ := stored.(error)
@@ -121,7 +122,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		at.Err = afterCompletion(ending)
 	}
 	if stopped, is := errors.AsType[*job.StoppedError](ending); is && stopped.Complete() && afterWait(ending) != nil {
-		ending = nil // that is how every such job ends
+		ending = nil // a job that waits is always stopped, so that is not worth a mention
 	}
 	reason := d.reasonOf(at, ending)
 	repeated := d.isRepeat(at, reason)
@@ -136,7 +137,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
-	if d.retriesFor && failkind.Of(at.Err) == boardpb.FailureKind_FAILURE_KIND_CRASH { // that is why it gets no extra tries
+	if d.retriesFor && failkind.Of(at.Err) == boardpb.FailureKind_FAILURE_KIND_CRASH { // say so, because a crash gets no extra tries
 		text += " crashed"
 	}
 	if d.retriesFor && at.Outcome == client.AttemptFailed && at.RetryAfter > 0 {
@@ -146,7 +147,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		text += ": " + reason
 	}
 	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
-	// The summary shows neither a failure after a completion nor a process that runs on.
+	// These two cases are printed even under --quiet, because the worker's final summary shows neither.
 	runsOn := wasStopped && !stopped.Complete()
 	failedAfterCompletion := at.Outcome == client.AttemptDone && at.Err != nil
 	if runsOn || failedAfterCompletion {
@@ -167,7 +168,8 @@ func (d *workDisplay) isNoise(at client.Attempt) bool {
 	return at.Outcome == client.AttemptPostponed && (ofFiles || !d.postponed.Allow())
 }
 
-// sayWaiting leaves out most lines if a whole queue of jobs waits.
+// sayWaiting prints that a job has begun to wait. It leaves out most such lines if a whole queue of jobs waits. fate is the
+// text of job.Fate, which says what became of the command. A line with a fate is always printed.
 func (d *workDisplay) sayWaiting(at client.Attempt, fate string) {
 	text := "waiting " + at.Key
 	if at.Wait != "" {
@@ -187,7 +189,8 @@ func (d *workDisplay) reasonOf(at client.Attempt, ending error) string {
 	}
 	reason := cli.Plain(d.a.console.ErrorText(at.Err))
 	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
-	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) { // the board ended the attempt first
+	// If the board ended the attempt at its time limit before the worker did, the reason lacks the command's last output.
+	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) {
 		reason += ": " + stopped.Output
 	}
 	return reason
@@ -196,7 +199,8 @@ func (d *workDisplay) reasonOf(at client.Attempt, ending error) string {
 // trouble warns of an error that the worker survives. It limits repeats, because in an outage each of the parallel jobs
 // reports the same every second.
 func (d *workDisplay) trouble(err error) {
-	if e, is := errors.AsType[*client.Error](err); is && isAboutOutages(e.Result) { // the summary does not show it
+	// A warning about outages is printed even under --quiet, because the worker's final summary does not show it.
+	if e, is := errors.AsType[*client.Error](err); is && isAboutOutages(e.Result) {
 		d.sayLost("warning: " + e.Result.Message)
 	} else if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
 		if d.warnedAt == nil {
@@ -207,7 +211,8 @@ func (d *workDisplay) trouble(err error) {
 	}
 }
 
-// isAboutOutages tells that the board holds items back from this worker because its jobs fail, or that a namespace cuts its retries short.
+// isAboutOutages tells whether r says one of two things: that the board holds items back from this worker because its jobs
+// fail, or that a namespace cuts the worker's retries short.
 func isAboutOutages(r *boardpb.Result) bool {
 	switch r.GetField() {
 	case boardpb.FieldBackingOff, boardpb.FieldRidingOut, boardpb.FieldSlotPaused, "retry_for":
@@ -238,7 +243,8 @@ func (d *workDisplay) progress(p client.WorkProgress) {
 	}
 }
 
-// explainWaiting says once why the worker has nothing to do. A limit comes and goes all the time, but each new pause is news.
+// explainWaiting says why the worker has nothing to do. It gives each reason only once, because a limit on the queue takes
+// hold again and again. The exception is a queue that is paused or out of budget: each new stop is announced.
 func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	if p.Queue == nil {
 		return
@@ -263,7 +269,7 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 			}
 		}
 		switch {
-		case cause == "" || p.Queue.GetCounts().GetReady() == 0:
+		case cause == "" || p.Queue.GetCounts().GetReady() == 0: // the rule holds back no item
 		case rule.GetPaused():
 			once(text, text+d.a.console.Hint("; to end that: {queue-resume $pattern}", rule.GetPattern()))
 		case rule.Stops():
@@ -273,10 +279,12 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 		}
 	}
 	maps.DeleteFunc(d.explained, func(reason string, wasPause bool) bool { return wasPause && !paused[reason] })
+	// Owed counts the items that triggers have yet to post, because the board is full.
 	if p.Queue.GetOwed() > 0 && p.Running+p.Queue.GetCounts().GetReady() == 0 {
 		once("owed", "waiting: "+d.a.console.OwedText(p.Queue))
 	}
-	// An item that comes after the whole queue is blocked for as long as that is open, so it is nothing to do.
+	// A queue is open while more items may be posted. An item that comes after the whole queue stays blocked for that long,
+	// so blocked items do not count as work here.
 	idle := p.Running == 0 && p.Left() <= p.Queue.GetCounts().GetBlocked()
 	if d.untilEmpty && p.Queue.GetOpen() && idle {
 		once("open", d.a.console.OpenText(p.Queue))
@@ -325,7 +333,9 @@ func (d *workDisplay) finish(err error) error {
 		outcome, err = "stuck", d.a.explainStuck(stuck, d.listCauses(stuck, parkedShown))
 	case errors.Is(err, context.Canceled):
 		outcome = "interrupted"
-	case err != nil: // stdout is left to the refusal, so that a program reads one document
+	// Here the summary goes to stderr. Standard output is left to the error, so that a program finds only one document
+	// there.
+	case err != nil:
 		if p.Done+p.Failed > 0 {
 			d.draw(text+"\n", "")
 		}

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// workLease outlasts an election several times, and still frees the items of a killed worker soon.
+	// workLease is the default --ttl. It lasts as long as several elections, and still frees the items of a killed worker soon.
 	workLease = 15 * time.Second
 	// maxJobs catches a slip of the finger before it exhausts the machine's processes.
 	maxJobs = 1024
@@ -151,8 +151,11 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
 			}
 			if c.Flags().Changed("ride-out") && opts.RideOut == 0 {
-				opts.RideOut = -1
+				opts.RideOut = -1 // the client would take 0 for its default; -1 means no wait
 			}
+			// These options are for agents. The board slows the worker down if it fails several items in a row. And each
+			// item gets a loop (a session on the board) of its own, so that the locks that its job leaves behind end with
+			// it.
 			opts.BackOffAlone = runner.RequireFinish
 			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1]) || git.Name != ""
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
@@ -164,7 +167,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if err != nil {
 				return err
 			}
-			if git.Name != "" { // it runs in another directory
+			if git.Name != "" { // the command runs in another directory, so its path must be absolute
 				path = cli.FromRoot(path)
 			}
 			runner.Argv = append([]string{path}, args[2:]...)
@@ -172,12 +175,15 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if err != nil {
 				return err
 			}
-			// This read also refuses a cluster that does not answer. Once the work has begun, it waits for one.
+			// This read also makes the worker fail at its start if the cluster does not answer. Later on, the worker waits
+			// out an outage.
 			described, err := a.remote.Describe(ctx)
 			if err != nil && exitcode.From(err) != exitcode.NotFound { // the first write may create the board
 				return err
 			}
-			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) { // otherwise the refusal corrects the whole line
+			// The board will refuse a bare name that no namespace declares. The hint of that refusal corrects the whole
+			// line, so no warnings are needed then.
+			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) {
 				line.warnOfDoubts()
 			}
 			if !c.Flags().Changed("max-attempts") {
@@ -224,18 +230,18 @@ type workRun struct {
 	strict      bool
 	noDirs      sync.Once       // warns that the directories for files cannot be made
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for lack of room
-	claiming    context.Context // ends at the first signal
-	aborted     context.Context // ends at the second, or after --drain-timeout
+	claiming    context.Context // ends at the first Ctrl-C or SIGTERM
+	aborted     context.Context // ends at the second signal, or after --drain-timeout
 
 	retryFor     time.Duration
 	hasSucceeded atomic.Bool // a command has ended well, or has completed its item
 
 	line    commandLine
 	argvFor func(input []byte) ([]string, error)
-	advised sync.Map // the advice on inputs that was given
+	advised sync.Map // the notes that noteOnce has printed
 }
 
-// work runs the worker. With a batch of 0, each command gets one bare item.
+// work runs the worker. If batch is 0, each command gets one item as it is, and not as a line of JSON.
 func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner, line commandLine) error {
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
@@ -293,7 +299,7 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	}
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
-		// If the command has ended the attempt itself, the worker sends nothing that the board would refuse.
+		// Ask whether the command has ended the attempt itself. If so, the client does not end it again, which the board would refuse.
 		if ended, itself := lease.EndedElsewhere(w.aborted); itself {
 			err = stillToLog(ended, err)
 			if ended.Outcome == client.AttemptDone {
@@ -304,7 +310,8 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	return done, w.stopIfWorkersFault(w.stopWithoutRoom(lease, err))
 }
 
-// forgetLoopAfter unregisters a loop from the guard process once the loop's last lease has ended.
+// forgetLoopAfter unregisters a loop from the guard once all these leases of the loop have ended. The guard is the process
+// that cleans up if the worker is killed.
 func (w *workRun) forgetLoopAfter(leases ...*client.Lease) {
 	go func() {
 		for _, lease := range leases {
@@ -341,7 +348,8 @@ func (w *workRun) stopIfWorkersFault(err error) error {
 }
 
 func (w *workRun) inputOf(ctx context.Context, lease *client.Lease) ([]byte, error) {
-	// An outage must end the lease before it fails this read, which would count against the item.
+	// The timeout is longer than the lease. So in an outage the lease ends before this read fails, and no failure counts
+	// against the item.
 	reading, cancel := transfer.WithTimeout(ctx, lease.Duration()+w.g.Timeout)
 	defer cancel()
 	return lease.Input(reading)
@@ -386,7 +394,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	return files.store(w.aborted, done, err, commandFailed(err))
 }
 
-// parkUnfit parks an item whose input can be no argument, since another attempt would not change that.
+// parkUnfit parks an item whose input -I cannot turn into an argument, since another attempt would not change that.
 func (w *workRun) parkUnfit(cause error) error {
 	w.noteOnce(w.line.adviceOnInput(cause))
 	return client.Permanent(cause)
@@ -405,7 +413,9 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	if w.runner.Prompt {
 		input = append(promptFor(ctx, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
 	} else if w.line.command.Placeholder != "" {
-		input = nil // as under xargs; ffmpeg would take it for pressed keys, and an agent would read it twice
+		// With -I, standard input is empty, as under xargs. Otherwise ffmpeg would take the input for pressed keys, and an
+		// agent would read it twice.
+		input = nil
 	}
 	if place.Tree != "" {
 		place.Env = append(place.Env, noteTreeState(ctx, place.Tree, job.StepDirOf(files.in)))
@@ -419,7 +429,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	return done, afterRefusedChild(files.in, w.explain(lease, err))
 }
 
-// runnerFor returns a runner for the one command whose $RAFTBOARD_IN is in.
+// runnerFor returns a runner for one command. The argument is that command's $RAFTBOARD_IN.
 func (w *workRun) runnerFor(in string) *job.Runner {
 	runner := *w.runner
 	runner.Steps = job.StepDirOf(in)
@@ -427,8 +437,8 @@ func (w *workRun) runnerFor(in string) *job.Runner {
 	return &runner
 }
 
-// explain turns a command's error into that of the work function, which decides whether the item fails, waits or is
-// parked.
+// explain turns a command's error into the error that is returned to client.Board.Work. That error decides whether the item
+// fails, waits or is parked.
 func (w *workRun) explain(lease *client.Lease, err error) error {
 	if err == nil {
 		w.hasSucceeded.Store(true)
@@ -441,7 +451,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTimeLimit):
 		return overdue(w.timeLimit, err)
-	case errors.Is(err, client.ErrItemCancelled):
+	case errors.Is(err, client.ErrItemCancelled): // pass it on, and do not report it as a lost lease
 	case errors.Is(err, client.ErrLost):
 		return w.leaseLost(lease, "")
 	case w.strict && errors.Is(err, job.ErrNotText):
@@ -452,7 +462,8 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	return withKind(err)
 }
 
-// overdue is the reason of an attempt whose command was stopped at a time limit. It has the command's last words, for a board that keeps no logs.
+// overdue returns the failure of an attempt whose command was stopped at a time limit. It includes the command's last
+// output, because the board may keep no logs.
 func overdue(limit time.Duration, ending error) error {
 	if stopped, is := errors.AsType[*job.StoppedError](ending); is && stopped.Output != "" && limit > 0 {
 		return fmt.Errorf("%w of %v: %s", client.ErrTimeLimit, limit, stopped.Output)

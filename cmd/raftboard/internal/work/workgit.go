@@ -21,7 +21,7 @@ import (
 // maxParallelChecks bounds the load on the board, because each parallel check polls it several times a second.
 const maxParallelChecks = 64
 
-var placeholder = lazyregexp.New(`\{\w+\}`) // constant: in the template of a message
+var placeholder = lazyregexp.New(`\{\w+\}`) // constant: matches a field such as {title} in --commit-message
 
 func declareGitFlags(flags *pflag.FlagSet, git *land.Options) {
 	flags.StringVar(&git.Name, "git", "", "run CMD in a work tree of its own, and merge its changes into this `branch` as the item completes")
@@ -55,7 +55,7 @@ func checkGitFlags(flags *pflag.FlagSet, git land.Options) error {
 	return nil
 }
 
-// openBranch fills in the options that every user of a branch shares.
+// openBranch opens the branch of --git, with the options that "raftboard work" and "raftboard landing" share.
 func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options) (_ *land.Branch, err error) {
 	if git.Worker, err = a.remote.Me(ctx); err != nil {
 		return nil, err
@@ -69,7 +69,8 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 
 // workOnBranch is the worker of --git.
 func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
-	// The board must not time the attempt, because the wait for its turn to land is not the item's fault.
+	// To land an item is to merge its changes into the branch, and items take turns at that. The wait for a turn is not the
+	// item's fault, so the branch applies the time limit instead of the board.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
 	git.Pattern, git.MaxAttempts = opts.Pattern, opts.MaxAttempts
 	git.Guard, git.Say, git.Warn = w.runner.Guard, w.display.say, w.display.sayLost
@@ -87,12 +88,13 @@ func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git lan
 	err = b.Work(w.claiming, opts, w.workOnItem)
 	stopWatching()
 	watcher.Wait()
-	if refused, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrReset) {
+	if refused, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrReset) { // the board was restored
 		refused.Result.Hint, refused.Result.HintWording = "start the worker again, and it says how to resume landing", nil
 	}
 	if _, stuck := errors.AsType[*client.StuckError](err); err != nil && !stuck {
 		return err
 	}
+	// behind says why the branch still lacks some done items, or is nil. It is an error only under --until-empty.
 	behind := explainStop(w.branch.Finish(w.aborted))
 	if !opts.UntilEmpty {
 		return err
@@ -110,7 +112,9 @@ func explainStop(err error) error {
 // landItem runs the command in a work tree, and completes the item unless it returns an error.
 func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, input []byte, env []string, log job.Log) error {
 	files.kind = w.branch.KindOfOutput()
-	ctx, stop := files.lease.FinishContext(ctx) // the board fences the landing, so only the command must stop in an outage
+	// This context outlasts an outage, so the merge can go on. That is safe, because the board refuses it if the lease is
+	// over. Only the command must stop with the lease, and Run sees to that.
+	ctx, stop := files.lease.FinishContext(ctx)
 	defer stop()
 	var ending error
 	err := w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
@@ -125,6 +129,8 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 		},
 		Kept: files.storeKept,
 		Files: func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error) {
+			// Files is called for work that counts as a success, so forget the command's error. If the command has called
+			// "raftboard complete", the board holds that result as an offer, whose files are uploaded already.
 			if ending = nil; offer != nil {
 				files.checkAttached(offer.Attachments)
 				return offer.Attachments, nil

@@ -27,8 +27,8 @@ func itemsIn(queue *wirepb.QueueAnswer) uint64 {
 
 func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*:") }
 
-// meantPattern turns a bare name into the pattern of its queue, which is nearly always what was meant. It is for a hint
-// that is given before the board can be asked.
+// meantPattern turns a bare name, such as "claims", into the pattern of its queue, "claims/**". That is nearly always what
+// the user meant. Hints use this guess when the board cannot be asked yet.
 func meantPattern(pattern string) string {
 	if isBareName(pattern) {
 		return pattern + "/**"
@@ -44,13 +44,16 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 	}
 	own, _, err := b.Queue(ctx, key, client.ReadOptions{})
 	isItem := itemsIn(own) > 0
-	if err != nil || !isItem && !a.isDeclared(ctx, key) { // a refusal of the first claim brings its own advice
+	// If the key is no item and no namespace declares it, the board will refuse the first claim. That refusal has its own
+	// advice.
+	if err != nil || !isItem && !a.isDeclared(ctx, key) {
 		return false
 	}
 	line.pattern += "/**"
-	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
+	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board that declares no such keys refuses, which counts as no items
 	warn := a.console.WarnOfLoss
-	if isItem && !isBareName(key) { // a script may well run one item that has others below it
+	// A script may well run one item that has others below it. So in that case, use the warning that --quiet hides.
+	if isItem && !isBareName(key) {
 		warn = a.console.Warn
 	}
 	switch left := unfinishedIn(below); {
@@ -65,20 +68,24 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 	return true
 }
 
-// isDeclared looks at the settings, because dev --any-key answers a read of an undeclared key too.
+// isDeclared tells whether a namespace of the board covers a key. Trying to read the key would not show that, because
+// "raftboard dev --any-key" also answers reads of undeclared keys.
 func (a *app) isDeclared(ctx context.Context, key string) bool {
 	described, _ := a.remote.Describe(ctx) // the first claim reports any trouble
 	covers := func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), key) }
 	return slices.ContainsFunc(described.GetHead().GetSettings().GetNamespaces(), covers)
 }
 
-// noteUnusedPattern tells a mistyped pattern from a queue that is finished, since both end --until-empty with 0.
+// noteUnusedPattern prints a note if the pattern has matched no item. Without it, a mistyped pattern would look like a
+// finished queue, because --until-empty exits with 0 for both.
 func (a *app) noteUnusedPattern(ctx context.Context, b *client.Board, pattern string, last client.WorkProgress) {
 	if last.Queue == nil || itemsIn(last.Queue)+last.Done+last.Failed > 0 {
 		return
 	}
 	page, _, _ := b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: pattern, Limit: 1}, client.ReadOptions{}) // the note is true without it
 	note := a.console.Hint("note: no item matches $pattern, so the command never ran; {claims} lists the items", hint.Quote(pattern))
+	// The queue may have had items that were purged since. The board knows only bounds on their number. If there were
+	// certainly none, the note is printed even under --quiet. If there were certainly some, it is left out.
 	switch removed := page.GetRemoved(); {
 	case removed.GetAtMost() == 0:
 		a.console.WarnOfLoss("%s", note)

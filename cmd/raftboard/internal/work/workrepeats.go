@@ -7,7 +7,7 @@ import (
 	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 )
 
-// foldRepeats makes a terminal show each failure once. A log keeps every line, because programs read it.
+// foldRepeats makes a terminal show a repeated failure once, with a count. Other output keeps every line, because programs read it.
 func (d *workDisplay) foldRepeats() {
 	if d.a.console.StderrTerminal && !d.a.g.Verbose && !d.a.g.Quiet {
 		d.folder = &repeats.Folder{Say: d.say}
@@ -22,7 +22,8 @@ func (d *workDisplay) begin(lease *client.Lease, input []byte) {
 	}
 }
 
-// outputOf is linesOf for an attempt that has begun.
+// outputOf returns the function that shows an attempt's output. If repeats are folded, it holds back the lines that were
+// shown before. Call begin first.
 func (d *workDisplay) outputOf(lease *client.Lease, prefix string) func(lines []byte) {
 	stored, _ := d.jobs.Load(attemptID{lease.Key(), lease.Attempt()})
 	if j, folds := stored.(*repeats.Job); folds {
@@ -31,7 +32,7 @@ func (d *workDisplay) outputOf(lease *client.Lease, prefix string) func(lines []
 	return d.linesOf(prefix)
 }
 
-// isRepeat ends an attempt's output, and tells whether it has failed for a reason that was shown before.
+// isRepeat ends an attempt's output, and tells whether the attempt has failed for a reason that was shown before.
 func (d *workDisplay) isRepeat(at client.Attempt, reason string) bool {
 	if d.folder == nil {
 		return false

@@ -11,13 +11,13 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 )
 
-// watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends
-// claiming, which drains. The second one, or SIGHUP, ends aborted. One more ends the process,
-// and the guard then kills the commands.
+// watchWorkerSignals handles the signals of raftboard work. The first SIGINT or SIGTERM ends the context claiming. That
+// begins the drain, in which the worker only lets its running commands finish. A second signal, or a SIGHUP, ends the
+// context aborted. One more signal ends this process, and its guard process then kills the commands.
 func watchWorkerSignals(ctx context.Context, say func(string)) (claiming, aborted context.Context, stop func()) {
 	signals, brokenPipes := make(chan os.Signal, 4), make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+	if !signal.Ignored(syscall.SIGHUP) { // under nohup, SIGHUP must stay ignored
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	signal.Notify(brokenPipes, syscall.SIGPIPE) // Ctrl-C ends the tee in `work 2>&1 | tee log`, and the drain must go on
@@ -32,7 +32,7 @@ func watchWorkerSignals(ctx context.Context, say func(string)) (claiming, aborte
 			switch {
 			case s == syscall.SIGHUP:
 				abort()
-			case time.Since(last) < cli.SameSignal:
+			case time.Since(last) < cli.SameSignal: // the same signal has arrived twice
 				continue
 			case last.IsZero():
 				drain() // the signal also ends ctx, but on another goroutine, which may run after the message

@@ -11,10 +11,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// lookAtWaitsEvery is longer than the first pause between retries, which needs no explanation.
+// lookAtWaitsEvery is how often watchWaits looks at the queue. It is longer than the first pause between retries, because so
+// short a pause needs no explanation.
 const lookAtWaitsEvery = 2 * time.Second
 
-// watchWaits says which failed items an idle worker waits for, until when, and how to end the wait.
+// watchWaits runs in the background. While the worker is idle, it prints which failed items wait for a retry, until when,
+// and how to end that wait.
 func (d *workDisplay) watchWaits(ctx context.Context, b *client.Board, pattern string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	watcher := waitWatcher{display: d, board: b, pattern: pattern}
@@ -66,20 +68,22 @@ func (w *waitWatcher) look(ctx context.Context) {
 	}
 	said := map[string]bool{}
 	for _, wait := range answer.GetRetryWaits().GetGroups() {
+		// Explain each group once. A group is the items that have failed for the same reason and wait in the same way.
 		id := fmt.Sprint(wait.Failure, wait.RidesOut, wait.NeedSecondSlot > 0)
 		said[id] = w.said[id] || w.explain(wait)
 	}
 	w.counts, w.said = counts, said
 }
 
-// lookAtQuestions says whose answer a worker with --until-empty stays for.
+// lookAtQuestions is for a worker with --until-empty that cannot exit because a job has asked a person a question. It prints
+// who must answer.
 func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 	if !w.display.untilEmpty || counts == w.countsAtQuestion {
 		return
 	}
 	question := w.display.a.console.AskedText(ctx, w.board, w.pattern)
 	if question != "" && question != w.question {
-		w.display.sayLost(question) // a quiet worker would seem to hang
+		w.display.sayLost(question) // also under --quiet, or the worker would seem to hang
 	}
 	w.question, w.countsAtQuestion = question, counts
 }
@@ -89,9 +93,11 @@ func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 func (w *waitWatcher) explain(wait *wirepb.RetryWait) bool {
 	text := "waiting: " + attempttext.Waiting(wait) + "; " + w.display.a.console.Worded(attempttext.HowToEnd(wait))
 	switch {
-	case wait.RidesOut: // a quiet worker would seem to hang, since it makes no call in all that time
+	// The items' last attempts wait for an outage to end (--ride-out). Say so even under --quiet: the worker makes no call
+	// in all that time, and would seem to hang.
+	case wait.RidesOut:
 		w.display.sayLost(text)
-	case wait.Pausing+wait.NeedSecondSlot > 0:
+	case wait.Pausing+wait.NeedSecondSlot > 0: // some are between two retries, or their last try must run elsewhere
 		w.display.say(text)
 	default:
 		return false

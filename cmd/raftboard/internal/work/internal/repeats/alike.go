@@ -53,8 +53,9 @@ type Text struct {
 
 var exitStatus = lazyregexp.New(`the command ended with \d+`) // constant: as job.ExitError words it
 
-// cut marks the place in a reason where the beginning of a command's output was cut off. How much was lost depends on
-// the length of the item's names, so texts are compared backwards from their ends.
+// A reason is the text that says why an attempt failed. It may quote the end of the command's output, and cut marks the
+// place where the beginning was cut off. How much was lost depends on the length of the item's names, so texts are compared
+// backwards from their ends.
 const cut = ": …"
 
 // SameReason tells whether two reasons differ only where each names its own item.
@@ -65,6 +66,8 @@ func SameReason(a, b Text) bool {
 	}
 	for i := range partsA {
 		restA, restB := trimCommonEnd(Text{partsA[i], a.Names}, Text{partsB[i], b.Names})
+		// Each part but the first begins at a cut. It also matches if one side was used up, except perhaps for a piece of a
+		// name.
 		reachedCut := i > 0 && (a.Names.contain(restA) || b.Names.contain(restB))
 		if restA+restB != "" && !reachedCut {
 			return false
@@ -73,7 +76,7 @@ func SameReason(a, b Text) bool {
 	return true
 }
 
-// contain tells whether a text is a part of one of the names, such as a cut leaves. An empty text counts.
+// contain tells whether a text is a part of one of the names, as when a cut has split a name. An empty text counts.
 func (n Names) contain(text string) bool {
 	return slices.ContainsFunc(n, func(name string) bool { return strings.Contains(name, text) })
 }
@@ -83,9 +86,9 @@ func sameLine(a, b Text) bool {
 	return restA == "" && restB == ""
 }
 
-// trimCommonEnd removes the end that two texts share, where a name of one item matches the same name of the other. It
-// walks both texts side by side. Blanking out the names in each would not do, because the item 3 would then differ from
-// all others in "line 3".
+// trimCommonEnd removes the end that two texts share. A name of one item matches the corresponding name of the other: key
+// matches key, and input matches input. It walks both texts side by side. Blanking out the names in each text would not do:
+// if all items fail in "line 3", the text of the item named 3 would then differ from all others.
 func trimCommonEnd(a, b Text) (restA, restB string) {
 	i, j := len(a.Words), len(b.Words)
 	for i > 0 && j > 0 {

@@ -12,11 +12,12 @@ import (
 
 const (
 	maxReasons   = 64
-	maxLines     = 512      // that are remembered of all jobs
-	maxJobLines  = 256      // that are compared of one job, so that one which prints much is not slowed down
-	maxHeldBytes = 64 << 10 // of one job
+	maxLines     = 512      // the most lines that are remembered, for all jobs together
+	maxJobLines  = 256      // the most lines of one job that are compared, so that a job that prints much is not slowed down
+	maxHeldBytes = 64 << 10 // the most output of one job that is held back
 
-	// A line that was shown before waits this long to see whether its job fails, and longer if the last job did.
+	// A line that was shown before is held back, and dropped if its job then fails. It is held for holdFor, or for
+	// holdWhileFailing if the last job has failed.
 	holdFor          = 2 * time.Second
 	holdWhileFailing = 30 * time.Second
 
@@ -31,15 +32,15 @@ type Folder struct {
 
 	mu       sync.Mutex
 	lines    []Text
-	reasons  []*reason // the one that came up last is at the end
-	failing  bool      // the last attempt that ended has failed
-	counting *time.Timer
+	reasons  []*reason   // the one that came up last is at the end
+	failing  bool        // the last attempt that ended has failed
+	counting *time.Timer // calls Count; nil if no count is due
 }
 
 type reason struct {
 	Text
 	attempts, parked uint64
-	told             uint64 // the attempts that the user knows of
+	told             uint64 // how many of the attempts the user has been told of
 }
 
 // Job is one attempt at an item.
@@ -48,7 +49,7 @@ type Job struct {
 	names  Names
 	show   func(lines []byte)
 
-	compared int
+	compared int  // how many lines it has printed
 	hadNews  bool // it has printed a line that was not shown before
 	ended    bool
 	held     []byte
@@ -142,6 +143,7 @@ func (j *Job) Fail(why string, parked bool) (isNew bool) {
 }
 
 func (f *Folder) reasonFor(text Text) *reason {
+	// told begins at 1, because the caller of Fail shows the first failure itself.
 	r := &reason{Text: text, told: 1}
 	if i := slices.IndexFunc(f.reasons, func(known *reason) bool { return SameReason(known.Text, text) }); i >= 0 {
 		r = f.reasons[i]
@@ -186,8 +188,8 @@ func (f *Folder) Reset() {
 	f.lines, f.reasons, f.failing = nil, nil, false
 }
 
-// CountParked is like Count. If the items that its reasons have parked add up to want, it also repeats each of those
-// reasons, and returns true.
+// CountParked is like Count, but also tells whether the failures that it knows account for exactly want parked items. If so,
+// it prints every reason that has parked an item, even if that total was printed before.
 func (f *Folder) CountParked(want uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
