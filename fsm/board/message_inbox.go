@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// This file marks messages as read, and checks the recipients of a new one. A name has a read position, up to which it
-// has read everything, and a set of later messages that it has read ahead. Each attempt at an item has its own of both.
+// This file marks messages as read, and checks the recipients of a new message. Each reader's name has a read position: it has
+// read every message up to there. It also has a set of later messages that it has read ahead. Each attempt at an item has a
+// read position and such a set of its own.
 
 // constant: the operation that moves read positions.
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
@@ -28,10 +29,12 @@ const fieldReadAhead = "messages"
 // markRead moves read positions. It takes no rev, so that reading messages wakes nobody who waits for changes.
 func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	last := slices.Max(append([]uint64{o.ThroughMessage}, o.Messages...))
-	if last >= x.NextSequence() { // it would hide messages that are still to come
+	if last >= x.NextSequence() { // no such message exists yet, and marking it would hide messages that are still to come
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(last)}
 	}
 	through, singles, attempts := o.ThroughMessage, o.Messages, o.Held
+	// A job reads under the name of its worker. The messages are marked for the job's attempt, and the position of the name
+	// moves only past those messages that the job has received.
 	if o.Job != nil {
 		through, singles, attempts = 0, nil, []*boardpb.AttemptRef{o.Job}
 		if isCallersLatest(x, o.Job) {
@@ -42,7 +45,8 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	mostAhead, bytes := len(ahead), x.ReadPositionBytes(Caller(x), slices.Max(append([]uint64{through}, singles...)), rev)
 	var positions []*boardpb.Watermark
 	for _, a := range attempts {
-		if last > 0 && mostAhead <= state.MaxPresent && isCallersLatest(x, a) { // an earlier attempt must hide nothing from its successor
+		// Only the latest attempt at an item may mark messages, so that an earlier attempt hides none from its successor.
+		if last > 0 && mostAhead <= state.MaxPresent && isCallersLatest(x, a) {
 			w, isNew := x.AttemptPositionWith(a, o.ThroughMessage, o.Messages)
 			if positions, mostAhead = append(positions, w), max(mostAhead, len(w.PresentAbove)); isNew {
 				bytes += state.WatermarkBytes
@@ -67,6 +71,7 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
+// isCallersLatest tells whether a is the latest attempt at its item, and belongs to the caller.
 func isCallersLatest(x *state.Txn, a *boardpb.AttemptRef) bool {
 	l := x.Lease(a.Key)
 	return l.GetGeneration() == a.Generation && leaseinfo.OwnerOfAttempt(l, a.Generation) == Caller(x)
@@ -81,7 +86,7 @@ func AddressedContent(o *boardpb.Post) string {
 	if o.ToAll {
 		to = append(to, "@all")
 	}
-	if len(o.ToItems) > 0 { // behind an @, the start of a key could pass for a name
+	if len(o.ToItems) > 0 { // keys get no @, because the start of a key would then look like a mention of a name
 		to = append(to, "(to "+strings.Join(o.ToItems, ", ")+")")
 	}
 	if len(to) == 0 {

@@ -11,11 +11,12 @@ import (
 // A message is always posted whole, but some of its markers (!propose, ^N, @name) may have no effect, because they are
 // malformed or too many. This file words the warning that the answer then carries.
 
-// FieldUncounted marks the ok answer to a post of which some part did not count. Result.Got holds the
-// Uncounted flags. The words that had no effect follow in Result.Field, so that a retry can name them too.
+// FieldUncounted begins Result.Field if a message was posted, but some of its markers had no effect. Result.Got then holds the
+// Uncounted flags below. The ignored words follow in Result.Field, so that the answer to a retry can list them too.
 const FieldUncounted = "uncounted"
 
-// The parts of a message that can exceed their limits, and a retraction that its author may not make.
+// These flags say which parts of a message have exceeded their limits. The last one says that the author tried to retract a
+// message and was not allowed to. A trace is a deliberation line, such as one with !propose.
 const (
 	UncountedTraces = 1 << iota
 	UncountedCitations
@@ -46,6 +47,7 @@ func explainUncounted(r *boardpb.Result) {
 	if r.Got&UncountedRetraction != 0 {
 		problems = append(problems, "!supersede retracts only your own messages (a supervisor's retracts anybody's), and only on the same desk")
 	}
+	// The first word is FieldUncounted itself.
 	for _, word := range strings.Fields(r.Field)[1:] {
 		problems = append(problems, word+" "+whyIgnored(word))
 	}

@@ -11,12 +11,13 @@ import (
 	"raftboard/internal/fsm/counts"
 )
 
-// operation says all that the state machine asks about one kind of command. O is its message, whose arm of
-// Command.op gives it its name. Only role is required: a function that is left out answers nothing.
+// operation describes one kind of command to the state machine. O is the command's protobuf message. The operation is named
+// after the field of the oneof Command.op that holds O, which is called its "arm". Only role is required: a function that is
+// left out counts as one that returns the zero value.
 type operation[O any] struct {
 	level   uint32          // the feature level that introduced it; 0 means 1
 	role    role            // who may send it
-	surface boardpb.Surface // a board without this surface refuses it
+	surface boardpb.Surface // the part of the API that it belongs to; a board without that part refuses it
 	flags   flags
 
 	usesLevel2 func(O) bool                              // tells whether the message sets a field that feature level 2 added
@@ -25,25 +26,27 @@ type operation[O any] struct {
 	usesLevel5 func(O) bool                              // for feature level 5
 	usesLevel6 func(O) bool                              // and for feature level 6
 	check      func(O) *boardpb.Result                   // refuses what is malformed whatever the state is
-	checkWith  func(*boardpb.Command, O) *boardpb.Result // does the same after check, for what depends on the envelope
+	checkWith  func(*boardpb.Command, O) *boardpb.Result // does the same after check, but also sees the command around O
 
-	// These and the usesLevel functions also see messages that check refuses.
-	key       func(O) string             // what the answer is about, so that a remembered answer need not store it
-	keys      func(O) []string           // whose leases expire first if they are due
-	storedKey func(*state.Txn, O) string // one more of those, which only the state knows
-	loops     func(O) []string           // which expire first if they are due, besides the caller's
+	// The next six functions say what a message refers to. Like the usesLevel functions, they are also called with messages
+	// that check refuses.
+	key       func(O) string             // the key in the answer, so that an answer kept for retries need not store it
+	keys      func(O) []string           // the keys whose overdue leases expire before the operation runs
+	storedKey func(*state.Txn, O) string // one more such key, which has to be looked up in the state
+	loops     func(O) []string           // the sessions, besides the caller's, that likewise expire first if overdue
 	reach     func(O) Reach              // the keys that a credential must cover; without it, the whole board
 	board     func(O) string             // the one board that an operation of the cluster is about
 
 	audit  func(*state.Txn, O) *boardpb.AuditRecord         // starts its record in the audit of phases
-	recall func(*state.Txn, *boardpb.Kept, *boardpb.Result) // completes an answer that is given again
+	recall func(*state.Txn, *boardpb.Kept, *boardpb.Result) // completes the answer to a retry from what was kept
 
 	// An operation sets apply, or manage if it belongs to the cluster. It sets neither if its function is in
 	// a package that imports this one.
 	apply  func(*state.Txn, O) *boardpb.Result
 	manage func(*state.State, *boardpb.Command, O) *boardpb.Result
 
-	// An operation that can run as a job names the job, and may build a board in a scratch state.
+	// An operation that may take long, such as a fork or a restore, can run in the background as a "job" of the state machine.
+	// jobName describes that job for people. If build is set, it builds the job's board in a scratch state.
 	jobName func(O) string
 	build   func(*state.State, *boardpb.Command, O) *boardpb.Result
 }
@@ -52,12 +55,12 @@ type flags uint
 
 const (
 	says       flags = 1 << iota // it stores or deletes what an agent has written, so hooks see the texts of its message
-	needsLoop                    // it makes or uses a lease, whose holder is a loop
+	needsLoop                    // it makes or uses a lease, so it needs a loop (a client's session) as the holder
 	onlyLooks                    // a closed board still answers it
 	alsoKV                       // it needs the surface kv besides its own
 	namesFile                    // its key is the path of a file
 	runsAlone                    // in a txn it runs as a command of its own; see Alone
-	recallsAll                   // recall replaces what a repeated answer gets by its outcome
+	recallsAll                   // recall alone completes the answer to a retry; the usual additions for each outcome are skipped
 )
 
 // descriptor is an operation whose message type is hidden, so that all fit in one list.

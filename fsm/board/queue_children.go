@@ -14,7 +14,7 @@ import (
 // attempt posts the same items again, which should be no conflict. And on a shared worker the children carry the worker's
 // name, although whoever posted the job's item must be able to cancel them.
 
-// isIdentical tells whether posting an item would make what the board has under its key now.
+// isIdentical tells whether the item on the board, whose record is l, is just what posting item would create.
 func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 	sameSet := func(a, b []string) bool {
 		return slices.Equal(a, b) || slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
@@ -38,11 +38,12 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 	return l.Assignee == item.Assignee && samePriority && sameDelay
 }
 
-// noteParent records in a new child who has posted its topmost parent, so that this name may cancel the child. Package
-// attempts also reads that field, as a sign that a job may be waiting for the item.
+// noteParent runs for a write that may have posted a child. It records in the child's ParentPoster who posted the first item in
+// its chain of parents, so that this poster may cancel the child. Package attempts also reads that field, as a sign that a job
+// may be waiting for the item.
 func noteParent(x *state.Txn, w write) {
 	parent := parentOf(x, w)
-	if parent == nil || x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // an edit makes no child
+	if parent == nil || x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // the second test excludes an edit
 		return
 	}
 	poster, child := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent)), x.CloneLease(x.Lease(w.key))
@@ -50,13 +51,15 @@ func noteParent(x *state.Txn, w write) {
 	x.PutLease(child)
 }
 
-// parentOf is the first item that a write names and its caller holds, or nil. Every post asks, so it builds no list.
+// parentOf returns the item whose job makes a write, or nil. That is the first item that the write or its command refers to and
+// that the caller holds. It runs for every post, so it avoids building a list of the candidates.
 func parentOf(x *state.Txn, w write) (parent *boardpb.Lease) {
 	consider := func(key string) {
 		if key == "" || parent != nil {
 			return
 		}
-		if l := x.LeaseBefore(key); l.GetPosted() && l.State == held && l.Owner == Caller(x) { // a txn may have completed it already
+		// Look at the lease as it was before this command, because a txn may have completed the item already.
+		if l := x.LeaseBefore(key); l.GetPosted() && l.State == held && l.Owner == Caller(x) {
 			parent = l
 		}
 	}

@@ -8,19 +8,22 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// CountFeeders counts the feeders of some patterns: the unfinished items whose completion would make triggers post items
-// into those patterns. It follows the rule by which an item that comes after the patterns waits for feeders. own is the
-// key of that waiting item, or "". Feeders that stem from posts at or after postedBefore count as Later.
+// CountFeeders counts the feeders of the patterns in fed. A feeder is an unfinished item whose completion would make a trigger
+// post items into those patterns. An item that was posted to run after the patterns waits for their feeders too, and the count
+// follows the same rule. own is the key of that waiting item, or "". postedBefore is a place in the order of posting: a feeder
+// that stems from a post at or after that place counts as Later.
 func CountFeeders(b *state.Board, postedBefore uint64, own string, fed ...state.Pattern) (n lineage.FeederCounts) {
 	patterns, finder := b.FeederPatterns(fed...), newStuckFinder(b)
 	if l := b.Lease(own); l.Pending() {
 		finder.own = l
 	}
+	// The items that triggers have yet to post for those patterns are awaited too.
 	n.Awaited = b.OwedItems(patterns...)
 	for i, p := range patterns {
 		b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return isPending(s) || s == boardpb.ItemStatus_ITEM_STATUS_PARKED }, func(l *boardpb.Lease) bool {
 			matches := func(p state.Pattern) bool { return p.Match(l.Key) }
 			switch {
+			// Skip a key that is no item, the waiting item itself, an item of fed, and one that an earlier pattern has counted.
 			case !l.Posted, l.Key == own, slices.ContainsFunc(fed, matches), slices.ContainsFunc(patterns[:i], matches):
 			case l.State == parked:
 				n.Parked++

@@ -8,17 +8,20 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item has finished work if its job has run, and only storing or merging the result has failed. Finishing it costs
-// nothing, so it may be granted even though the queue's budget is spent. But the board cannot know whether that work is
-// still whole and current. So it grants the item only to a worker that has promised to run no job for it. If that worker
-// cannot use the work, the item waits like any other.
+// An item "has finished work" if its job has run, and only storing or merging the result has failed. Finishing such an item
+// costs nothing, so it may be granted even though the queue's budget is spent. But the board cannot know whether that work is
+// still whole and current. So it grants the item only to a worker that has promised to run no job for it. If that worker cannot
+// use the work, the item waits like any other.
 
-// finishedOn says where an item has finished work once its held lease has ended, or returns "".
+// finishedOn is called when the lease l ends for the given cause. It returns the host that then keeps finished work of the
+// item, leaseinfo.AnyHost if any host can finish that work, or "" if there is none.
 func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 	if cause == boardpb.EndedBy_ENDED_BY_COMPLETED || !x.AtLevel(state.Level6) {
 		return ""
 	}
-	if l.FinishOnly && hasReportedCost(x, l) { // a check that costs money must not be repeated past the budget
+	// This attempt was only meant to finish the work, but it has reported a cost, for example that of a check. Another such
+	// attempt would spend more beyond the budget, so the item loses its exemption.
+	if l.FinishOnly && hasReportedCost(x, l) {
 		return ""
 	}
 	keepsOutput := false
@@ -37,6 +40,7 @@ func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 	if keepsOutput {
 		return x.Loop(l.Loop).GetProcess().GetHost()
 	}
+	// This attempt has offered a result for review. The board stores that offer, so any host can go on with it.
 	if v := x.ItemReview(l.Key); v.GetOffer() != nil && v.Generation == l.Generation {
 		return leaseinfo.AnyHost
 	}
@@ -49,7 +53,8 @@ func hasReportedCost(x *state.Txn, l *boardpb.Lease) bool {
 	})
 }
 
-// grantToFinish grants an item past its budgets. No job runs, so it does not matter how the worker's jobs have fared.
+// grantToFinish grants an item with finished work although its budgets are spent. No job will run, so the worker's recent
+// failures do not matter here, as they do for other grants.
 func grantToFinish(x *state.Txn, o *boardpb.ClaimNext, key string) *boardpb.Result {
 	r := grant(x, x.Space(key), key, x.Lease(key), o.DurationMs)
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -60,7 +65,8 @@ func grantToFinish(x *state.Txn, o *boardpb.ClaimNext, key string) *boardpb.Resu
 	return r
 }
 
-// waitToFinish is the oldest waiting claim of a pattern that may have an item past its budgets, or nil.
+// waitToFinish returns the oldest waiting claim that may get the item l in order to finish it despite spent budgets, or nil.
+// Only claims for any item of a pattern (w.Next) qualify.
 func waitToFinish(x *state.Txn, l *boardpb.Lease) *boardpb.Wait {
 	if l.GetFinishedOn() == "" || l.QueuePos == 0 {
 		return nil

@@ -44,13 +44,14 @@ func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
 	return bytes.Equal(e.GetValue(), value) && filelist.Same(e.GetAttachments(), files)
 }
 
-// lostInput tells whether the board gave up an item's input before it reached feature level 3.
+// lostInput tells whether the board no longer has an item's input. Only below feature level 3 could the board drop an input,
+// and only from that level on does it report the loss.
 func lostInput(x *state.Txn, l *boardpb.Lease) bool {
 	return x.AtLevel(state.Level3) && l.GetPosted() && inputHeader(x, l) == nil
 }
 
-// restoreInput takes the value of a repeated post as the input that an item lost. The key's value stays as
-// it is, so there is no event.
+// restoreInput handles a repeated post of an item that has lost its input: it stores the posted value as that input. The key's
+// current value stays as it is, so there is no event.
 func restoreInput(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	if r := checkSize(x, x.Space(item.Key).MaxValueBytes, item.Key, len(item.Value)); r != nil {
 		return r
@@ -63,10 +64,11 @@ func restoreInput(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: e.Key, Version: e.Version}
 }
 
-// staysNamed tells whether an item will still name the current version of a key after a write. A new
-// checkpoint takes the place of the one that the same attempt stored before.
+// staysNamed tells whether cur, the current version of a key, must be kept after the write w because an item or a wait still
+// refers to it. A checkpoint need not be kept if w is a newer checkpoint of the same attempt.
 func staysNamed(x *state.Txn, w write, cur *boardpb.Entry) bool {
 	sameAttempt := w.forClaim != nil && cur.ForClaim.GetKey() == w.forClaim.Key && cur.ForClaim.GetGeneration() == w.forClaim.Generation
+	// The same attempt wrote cur, and cur is neither the result of a done item nor an input. So it is a checkpoint.
 	if sameAttempt && x.Lease(w.forClaim.Key).GetState() != done && state.PostedVersion(x.Lease(w.key), x.Key(w.key)) != cur.Version {
 		return false
 	}
@@ -89,14 +91,16 @@ func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
 	return r
 }
 
-// RemovedOf bounds how many items of a pattern purge and keep_done have removed. incomplete says that more
-// may have gone below feature level 3. The pattern must be valid.
+// RemovedOf returns bounds on the number of a pattern's items that were removed, by the command purge or by the setting
+// keep_done. incomplete says that the board may have removed more below feature level 3, where it did not count them. The
+// pattern must be valid.
 func RemovedOf(b *state.Board, pattern string) (atLeast, atMost uint64, incomplete bool) {
 	p, _ := state.ParsePattern(pattern)
 	return b.Removed(p)
 }
 
-// editedInput is the write that replaces an input, which is nil if it was lost.
+// editedInput builds the write that replaces an item's input. input is the old input, or nil if the board has lost it. If value
+// or files is nil, that part is copied from the old input.
 func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, files *boardpb.AttachmentList) (write, *boardpb.Result) {
 	shown := state.ScopeOf(x.Cluster(), x.Command().GetActor()).Shown(input)
 	w := write{key: key, value: value, files: input.GetAttachments(), hadFiles: shown.GetAttachments()}
@@ -105,6 +109,7 @@ func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, f
 	}
 	copiesOldInput := value == nil || files == nil && attaches(input)
 	switch {
+	// The caller's credential may not see the old input, and so may not copy it.
 	case shown != input && copiesOldInput:
 		return w, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: key, Field: fieldWithheld}
 	case value == nil && input == nil:
@@ -115,8 +120,9 @@ func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, f
 	return w, nil
 }
 
-// pairWithInput notes in a copy of an item that its attempts so far, and a result that was sent back, were made from
-// the input that an edit now replaces. Their partial work leaves partial_refs, because workers resume from that list.
+// pairWithInput is called when an edit replaces the input inputRef. It records in l, which must be a copy, that the attempts so
+// far were made from that input, and likewise a result that a retry has rejected. It also takes the partial work of those
+// attempts out of partial_refs, because workers would resume from that list.
 func pairWithInput(l *boardpb.Lease, inputRef string) {
 	l.Previous = slices.Clone(l.Previous)
 	for i, p := range l.Previous {
@@ -131,7 +137,7 @@ func pairWithInput(l *boardpb.Lease, inputRef string) {
 	}
 }
 
-// whyEdited tells that an item's last attempt had another input than its next one will have.
+// whyEdited makes the row of `raftboard why` that says that an item's input was edited after its last attempt.
 func whyEdited(l *boardpb.Lease) []WhyRow {
 	ref := leaseinfo.ReplacedInput(l)
 	switch {

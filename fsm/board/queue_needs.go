@@ -11,7 +11,7 @@ import (
 )
 
 // An item can need other items, its prerequisites. It is blocked until those are done, and its worker then gets their
-// results. This file describes those to the worker, and protects a prerequisite from deletion.
+// results. This file describes those results to the worker, and protects a prerequisite from deletion.
 
 // leaseSource is a Txn or a Board.
 type leaseSource interface {
@@ -40,13 +40,19 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if posted := state.PostedVersion(l, x.Key(r.Key)); posted < r.Version {
 		r.PostedVersion = posted
 	}
+	// Some facts about a grant take too long to find while a log entry is applied. NeedsMarks asks the node that answers the
+	// caller to add them. In this first case, the node checks whether the item's inputs rest on invalidated records.
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
 	}
-	r.NeedsMarks = r.NeedsMarks || x.IsFed(l) // the node counts the feeders
-	if leaseinfo.IsAssignedChild(l) {         // the node finds out whether a worker takes what its own job has posted for it
+	// If the item comes after items that a trigger posts, the node counts the unfinished items that may still fire that
+	// trigger.
+	r.NeedsMarks = r.NeedsMarks || x.IsFed(l)
+	// For a child with an assignee, the node checks whether the job that posted it has assigned it to the job's own worker.
+	if leaseinfo.IsAssignedChild(l) {
 		r.NeedsMarks = true
 	}
+	// The node also adds a warning if the job's waits for other items have left work or results in doubt.
 	job := x.JobWait(r.Key, "")
 	r.NeedsMarks = r.NeedsMarks || job.GetKeptWork() != "" || job.GetDoubtfulWait() != ""
 	origin := x.OriginOf(r.Key)
@@ -58,8 +64,8 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	r.Needs = x.DescribeNeeds(l)
 }
 
-// checkNotNeeded refuses to delete an item that unfinished items need. They could otherwise neither run
-// with its result nor wait for it.
+// checkNotNeeded refuses to delete an item that unfinished items need. After the deletion, those items could neither run with
+// its result nor wait for it.
 func checkNotNeeded(x *state.Txn, key string) *boardpb.Result {
 	l := x.Lease(key)
 	if parent := x.KeptFor(key); parent != "" {
@@ -88,8 +94,9 @@ func SomeOf(keys []string, total uint64) string {
 	return strings.Join(keys, ", ")
 }
 
-// lostNeed is the prerequisite of an ended item that was removed before it was done, or "". A fork of an earlier
-// rev may still have it.
+// lostNeed returns the key of a prerequisite of the ended item l that was removed before it was done, or "". l.LostNeed is the
+// position of that key in l.Needs, counted from 1. The prerequisite is looked up all the same, because a board that was forked
+// at an earlier rev may still have it.
 func lostNeed(from leaseSource, l *boardpb.Lease) string {
 	if l.LostNeed == 0 || state.IsPrerequisite(from.Lease(l.Needs[l.LostNeed-1]), l) {
 		return ""
@@ -97,5 +104,5 @@ func lostNeed(from leaseSource, l *boardpb.Lease) string {
 	return l.Needs[l.LostNeed-1]
 }
 
-// lostNeedHint says how an item can run whose prerequisite was removed before it was done.
+// lostNeedHint says how to make an item run again after such a removal.
 const lostNeedHint = "post the prerequisite again or do without it, then give the item its needs anew: {edit-needs $key}"

@@ -9,12 +9,13 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A long list of items is posted in several commands, and a row may need an earlier one. That earlier item must stay on
-// the board until the later rows are posted, even if it is done and retention would remove it. Lease.ExpectedDependents
-// counts the rows that are still to come. From feature level 4 on, Lease.ExpectedBy says of which lists they are, so that
-// an item from elsewhere does not lower the count.
+// A long list of items, its "rows", is posted in several commands, and a row may need an earlier one. That earlier item must
+// stay on the board until the later rows are posted, even if it is done and retention would remove it. Its
+// Lease.ExpectedDependents counts the rows that need it and are still to come. From feature level 4 on, Lease.ExpectedBy splits
+// that count by list, so that an item from elsewhere does not lower the count.
 
-// maxExpectingLists bounds ExpectedBy. The count of an older list stays, and any item may lower it.
+// maxExpectingLists bounds the length of ExpectedBy. When the oldest list drops out, its rows still count in
+// ExpectedDependents. They then belong to no list, and any new dependent may lower that part of the count.
 const maxExpectingLists = 8
 
 // listMark identifies the list of the running Enqueue by a checksum in the upper 32 bits. An element of ExpectedBy is
@@ -24,7 +25,8 @@ func listMark(x *state.Txn) uint64 {
 	return uint64(crc32.ChecksumIEEE(fmt.Append(nil, Caller(x), "!", o.GetBacklog().GetId(), o.GetSkipExisting()))) << 32
 }
 
-// expectedOf returns the place of a list in ExpectedBy, or -1, and how many dependents belong to no list.
+// expectedOf returns the index in l.ExpectedBy of the list with this mark, or -1. It also returns how many of the expected
+// dependents belong to no list.
 func expectedOf(l *boardpb.Lease, mark uint64) (at int, ofNoList uint32) {
 	at, ofNoList = -1, l.ExpectedDependents
 	for i, list := range l.ExpectedBy {
@@ -35,7 +37,8 @@ func expectedOf(l *boardpb.Lease, mark uint64) (at int, ofNoList uint32) {
 	return at, ofNoList
 }
 
-// expect makes a copy of an item wait for n rows of the running list.
+// expect records in l, which must be a copy, that n rows of the current Enqueue's list will need it. These n replace the list's
+// earlier count or, if it has none, up to n of the dependents that belong to no list.
 func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	if n == 0 || !x.AtLevel(state.Level4) {
 		l.ExpectedDependents = max(l.ExpectedDependents, n)
@@ -50,8 +53,9 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	l.ExpectedBy = append(lists[max(0, len(lists)+1-maxExpectingLists):], mark|uint64(n))
 }
 
-// replacesList tells whether an Enqueue takes the place of an interrupted list, whose rest will then never come.
-// It is posted afresh, or most of its rows are there already, as those of a corrected file are.
+// replacesList tells whether an Enqueue takes the place of an interrupted list, whose remaining rows will then never come. The
+// board assumes so if the Enqueue names no list to resume (Backlog), or if most of its items exist already, as they do when a
+// corrected file is posted.
 func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
 	if !x.AtLevel(state.Level4) || !slices.ContainsFunc(o.Items, func(item *boardpb.Item) bool { return item.ExpectedDependents > 0 }) {
 		return false
@@ -65,7 +69,8 @@ func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
 	return o.Backlog == nil || 2*existing > len(o.Items)
 }
 
-// expectDependents keeps an item that was on the board before this list until the list's items need it.
+// expectDependents is for a row whose item is already on the board. It keeps that item there until the later rows that need it
+// are posted. replaces is the result of replacesList: if it is true, the counts of earlier lists are dropped.
 func expectDependents(x *state.Txn, item *boardpb.Item, replaces bool) {
 	l := x.Lease(item.Key)
 	raisesCount := l.ExpectedDependents < item.ExpectedDependents
@@ -80,7 +85,8 @@ func expectDependents(x *state.Txn, item *boardpb.Item, replaces bool) {
 	}
 }
 
-// dependentArrived tells the prerequisites of an item that they need not wait for it to be posted.
+// dependentArrived is called when an item has been posted. It lowers the count of expected dependents in each item that the new
+// one needs or comes after.
 func dependentArrived(x *state.Txn, item *boardpb.Item) {
 	for _, key := range slices.Concat(item.Needs, item.After) {
 		need := x.Lease(key)
@@ -88,6 +94,7 @@ func dependentArrived(x *state.Txn, item *boardpb.Item) {
 			continue
 		}
 		at, ofNoList := expectedOf(need, listMark(x))
+		// All the dependents that this prerequisite expects belong to other lists.
 		if at < 0 && ofNoList == 0 {
 			continue
 		}

@@ -26,6 +26,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
 
+// isSteered tells whether an item restricts who may claim it, or comes after other items.
 func isSteered(item *boardpb.Item) bool { return item.GetAssignee() != "" || len(item.GetAfter()) > 0 }
 
 func asksQuestion(o *boardpb.Enqueue) bool {
@@ -52,14 +53,20 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
 		exists, row := itemExists(x, item.Key), o.Backlog.GetOffset()+uint64(i)
-		taken := progress.took(x, row, item.Key) && !o.Children // another job may have posted the same list
+		// taken says that an earlier command has already posted this row of a long list (o.Backlog). That does not count for
+		// the children of a job, because another job may have posted the same list.
+		taken := progress.took(x, row, item.Key) && !o.Children
 		switch l := x.Lease(item.Key); {
+		// The caller may not post this key. The refusal is returned below.
 		case r != nil:
+		// A job repeats its own post after a wait, or takes an existing item as its child. The item stays as it is.
 		case isPostedAgain(x, o, item), o.Children && exists && mayAdopt(x, o, item):
 			out.Key, out.Version = item.Key, l.GetPostedVersion()
 			tally.Existing++
 			progress.mark(row, true)
 			continue
+		// The key of a child is in use. If the job posted that item before it started afresh, the item runs again. Otherwise
+		// the post is refused.
 		case o.Children && exists:
 			if mayCloseCycle(x, l, item) {
 				waiting = append(waiting, item.Key)
@@ -99,7 +106,9 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		out.Key, out.Version = r.Key, r.Version
 		x.ReuseResult(r)
 	}
-	if o.Children { // before the search for cycles, which reads the marks: needs alone can close a cycle among redone children
+	// Record the items as children of the job before the search for cycles, which reads those records. Among children that run
+	// again, their needs alone can close a cycle.
+	if o.Children {
 		if r := markChildren(x, o); r != nil {
 			return r
 		}
@@ -116,7 +125,8 @@ func isHeldByName(x *state.Txn, l *boardpb.Lease) bool {
 	return l.GetState() == held && !l.Posted && x.AtLevel(state.Level3)
 }
 
-// refusePostedCycle blames a cycle on the last of its items that the command has posted, or returns nil.
+// refusePostedCycle refuses the command if the items in posted have closed a cycle, and otherwise returns nil. The refusal
+// names the item of the cycle that was posted last.
 func refusePostedCycle(x *state.Txn, o *boardpb.Enqueue, posted []string) *boardpb.Result {
 	if len(posted) == 0 || !x.AtLevel(state.Level4) {
 		return nil
@@ -136,7 +146,8 @@ func refusePostedCycle(x *state.Txn, o *boardpb.Enqueue, posted []string) *board
 func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgress, tally *boardpb.Tally) {
 	l, row := x.Lease(item.Key), progress.part.GetOffset()+uint64(i)
 	input, taken := inputOf(x, l), progress.took(x, row, item.Key)
-	// A key that was claimed by name and finished has no input, and stands in the item's way all the same.
+	// A key that was claimed by name and finished, without being posted, has no input to compare. It still keeps the item from
+	// being posted, so it counts as different.
 	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
 	different := wasNeverPosted || input != nil && !isInput(input, item.Value, item.Attachments)
 	tally.Existing++
@@ -145,6 +156,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 			tally.FirstDifferent = uint64(i)
 		}
 	}
+	// From feature level 3 on, a row whose key holds a different item is recorded as skipped, so that it can be posted later.
 	onBoard := !different || !x.AtLevel(state.Level3)
 	if row >= progress.sent {
 		expectDependents(x, item, progress.replaces)
@@ -170,7 +182,8 @@ func mayPost(x *state.Txn, key string) *boardpb.Result {
 	return r
 }
 
-// itemExists is also true of a key that was claimed without having been posted, until it is free again.
+// itemExists tells whether an item was posted under a key. It is also true of a key that was claimed without having been
+// posted, until that key is free again.
 func itemExists(x *state.Txn, key string) bool {
 	l := x.Lease(key)
 	return l != nil && (l.Posted || l.State != free)
@@ -296,7 +309,7 @@ func checkOrder(item *boardpb.Item) *boardpb.Result {
 	return nil
 }
 
-// enqueueReach has the keys that an Enqueue writes, needs or cites.
+// enqueueReach lists the keys that an Enqueue writes, needs or cites. The caller's credential must cover them.
 func enqueueReach(o *boardpb.Enqueue) (want Reach) {
 	want.Keys = fenceKey(o)
 	for _, item := range o.GetItems() {
@@ -306,13 +319,14 @@ func enqueueReach(o *boardpb.Enqueue) (want Reach) {
 	return want
 }
 
-// tallyFields lists the numbers of a tally in the order in which a remembered answer stores them.
+// tallyFields lists the numbers of a tally in the order in which the board stores them for the answer to a retry.
 func tallyFields(t *boardpb.Tally) []*uint64 {
 	if t == nil {
 		return nil
 	}
 	fields := []*uint64{&t.Posted, &t.Existing, &t.Different, &t.FirstDifferent, &t.Purged, &t.PurgedResults, &t.PurgedBytes, &t.Needed}
-	if added := level3Counts(t); slices.ContainsFunc(added, func(n *uint64) bool { return *n > 0 }) { // other answers keep their length
+	// The counts that feature level 3 added are stored only if one is set, so that all other stored answers keep their length.
+	if added := level3Counts(t); slices.ContainsFunc(added, func(n *uint64) bool { return *n > 0 }) {
 		fields = append(fields, added...)
 	}
 	return fields

@@ -18,15 +18,15 @@ func backlogID(x *state.Txn, b *boardpb.Backlog) string { return callerOf(x).pri
 // isComplete tells that the producer has sent the whole list. The board may have skipped some of its rows.
 func isComplete(b *boardpb.Backlog) bool { return max(b.Offset, b.Sent) >= b.Total }
 
-// isForgotten tells whether the record of a complete list has expired. An expiry too far ahead counts too, because a
-// restore has brought it from the clock of another cluster.
+// isForgotten tells whether the record of a complete list has expired. A record whose expiry lies too far ahead also counts as
+// expired: a restore has brought that time from the clock of another cluster.
 func isForgotten(now int64, b *boardpb.Backlog) bool {
 	return isComplete(b) && (b.UntilTMs <= now || b.UntilTMs > now+state.BacklogKeptMs)
 }
 
-// listProgress is which rows of a list the board has taken, while one Enqueue brings a part of it.
+// listProgress tracks which rows of a list are on the board, while an Enqueue posts one part of that list.
 type listProgress struct {
-	part     *boardpb.Backlog // of the Enqueue; nil: its items are of no list
+	part     *boardpb.Backlog // the part that the Enqueue brings; nil if its items belong to no list
 	sent     uint64           // how far earlier parts got
 	skipped  rowRanges        // rows that were sent and not posted, because their keys were in use
 	replaces bool             // see replacesList
@@ -48,20 +48,21 @@ func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
 	return p
 }
 
-// took tells whether an earlier part has put a row on the board. Whoever deleted its item by hand and sends
-// it again wants it back.
+// took tells whether an earlier part has put a row on the board. It is false if somebody has since deleted the row's item by
+// hand, because a producer that then sends the row again wants the item back.
 func (p *listProgress) took(x *state.Txn, row uint64, key string) bool {
 	return row < p.sent && !p.skipped.has(row) && !x.Key(key).Deleted()
 }
 
+// mark records whether a row is on the board or was skipped. It toggles the row if skipped says the opposite.
 func (p *listProgress) mark(row uint64, onBoard bool) {
 	if p.part != nil && p.skipped.has(row) == onBoard {
 		p.skipped = p.skipped.toggle(row)
 	}
 }
 
-// expectedDependents is how many later rows that need this one are still to come. If the row was skipped before and is
-// posted late, they may all be there.
+// expectedDependents returns how many rows that need this item are still to come. That is normally the producer's number. But a
+// row that was skipped before may be posted late, when all later rows are on the board, and then it is 0.
 func (p *listProgress) expectedDependents(x *state.Txn, item *boardpb.Item, row uint64) uint32 {
 	wholeListWasSent := p.part != nil && p.sent >= p.part.Total
 	if x.AtLevel(state.Level3) && wholeListWasSent && !p.skipped.hasAbove(row) {
@@ -70,18 +71,21 @@ func (p *listProgress) expectedDependents(x *state.Txn, item *boardpb.Item, row 
 	return item.ExpectedDependents
 }
 
-// save records a part of n rows, unless it leaves a gap behind the earlier ones.
+// save records the list's progress after this part, which has n rows. It records nothing if rows are missing between the
+// earlier parts and this one.
 func (p *listProgress) save(x *state.Txn, n int) {
 	if p.part == nil || p.part.Offset > p.sent {
 		return
 	}
 	record := &boardpb.Backlog{Id: backlogID(x, p.part), Offset: max(p.sent, p.part.Offset+uint64(n)), Total: p.part.Total}
+	// With skipped rows, Offset is the first of them, and Sent says how far the producer has got.
 	if len(p.skipped) > 0 {
 		record.Offset, record.Sent, record.Skipped = p.skipped[0], record.Offset, p.skipped.atMost(maxSkippedRanges)
 	}
 	unchanged := func(known *boardpb.Backlog) bool {
 		return known.Id == record.Id && slices.Equal(known.Skipped, record.Skipped)
 	}
+	// If the whole list had been sent before, its record is saved again only if it is missing or its skipped rows have changed.
 	if p.sent < p.part.Total || !slices.ContainsFunc(x.Backlogs(), unchanged) {
 		saveBacklog(x, record)
 	}
@@ -96,6 +100,7 @@ type rowRanges []uint64
 
 func (r rowRanges) has(row uint64) bool {
 	i, found := slices.BinarySearch(r, row)
+	// Starts have even indexes. A row is in the set if it equals a start, or lies strictly between a start and its end.
 	return found == (i%2 == 0)
 }
 
@@ -113,7 +118,7 @@ func (r rowRanges) toggle(row uint64) rowRanges {
 	return r
 }
 
-// atMost joins the ranges with the fewest rows between them until n are left.
+// atMost merges the closest neighbouring ranges until at most n ranges are left.
 func (r rowRanges) atMost(n int) rowRanges {
 	for len(r) > 2*n {
 		closest := 1
@@ -127,8 +132,9 @@ func (r rowRanges) atMost(n int) rowRanges {
 	return r
 }
 
-// saveBacklog keeps a complete list only where done items go by themselves. Its producer may die
-// before it hears the last answer, and the keys would then not show a second run what was posted.
+// saveBacklog stores the record of a list, and drops expired records. It keeps the record of a complete list only on a board
+// that removes done items automatically. The producer may die before it hears the last answer, and on such a board its second
+// run could not tell from the keys which rows were posted.
 func saveBacklog(x *state.Txn, record *boardpb.Backlog) {
 	if !isComplete(record) {
 		record.UntilTMs = x.T() + state.BacklogIdleMs
@@ -152,7 +158,7 @@ func backlogUnderWay(x *state.Txn) bool {
 	})
 }
 
-// BacklogsOf lists how far the lists of one producer have got: up to the first row that is not posted.
+// BacklogsOf returns the lists of one producer. The Offset of each is its first row that is not posted.
 func BacklogsOf(b *state.Board, principal string) (own []*boardpb.Backlog) {
 	for _, known := range b.Backlogs() {
 		if id, found := strings.CutPrefix(known.Id, principal+"!"); found && !isForgotten(b.T(), known) {

@@ -15,8 +15,8 @@ const parkedShown = 10
 type Progress struct {
 	Counts    *boardpb.NamespaceCounts
 	Stuck     uint64           // blocked items that cannot run until somebody acts
-	Parked    []*boardpb.Lease // some parked items that match, and causes of stuck ones; without either, some cancelled items
-	ForOthers uint64           // pending items that are not stuck, and are questions or assigned to another name than the one that asks
+	Parked    []*boardpb.Lease // examples of parked items and of what stuck items wait for; if there are none, of cancelled items
+	ForOthers uint64           // pending items that are not stuck, and are questions or assigned to somebody other than the caller
 }
 
 // ProgressOf is ProgressFor for a caller to whom no item is assigned.
@@ -24,8 +24,9 @@ func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
 	return ProgressFor(b, pattern, "")
 }
 
-// ProgressFor counts the items of a pattern. It reads all of them only if the pattern covers a part of a namespace,
-// or if some are assigned. Otherwise it reads the blocked and parked ones, if there are any.
+// ProgressFor counts the items of a pattern for the caller principal. It reads every item only if the pattern covers just a
+// part of a namespace, or if some items are assigned. Otherwise it takes the namespaces' own counts, and reads only the blocked
+// and parked items.
 func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb.Result) {
 	p, spaces, r := itemPattern(b, pattern)
 	if r != nil {
@@ -35,6 +36,7 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 	for _, space := range spaces {
 		addCounts(out.Counts, b.Counts()[space.Number])
 	}
+	// An item can be stuck only if the board has an item that comes after others (a follower), or a parked or cancelled one.
 	mayBeStuck := b.HasFollowers() || slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked+c.Cancelled > 0 })
 	judge := func(l *boardpb.Lease) bool {
 		var cause *boardpb.Lease
@@ -56,7 +58,7 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 			return s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || s == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(out.Parked) < parkedShown
 		}, judge)
 	}
-	if len(out.Parked) == 0 && out.Counts.Cancelled > 0 { // older clients count these as parked, and want names
+	if len(out.Parked) == 0 && out.Counts.Cancelled > 0 { // older clients count cancelled items as parked, and expect examples
 		b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, func(l *boardpb.Lease) bool {
 			out.Parked = append(out.Parked, state.CloneLease(l))
 			return len(out.Parked) < parkedShown
@@ -65,8 +67,9 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 	return out, nil
 }
 
-// BehindAttachments is what a worker that does not know attachments must add to ForOthers: the pending items of a valid
-// pattern that have files, or that wait for one that has. On a board with files it reads all pending items.
+// BehindAttachments counts the pending items of a valid pattern that have attached files, or that wait for an item with such
+// files. A worker that does not support attachments cannot run those, and must add this number to ForOthers. On a board with
+// attachments, the count reads all pending items.
 func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	if !b.HasAttachments() {
 		return 0
@@ -75,7 +78,7 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
 	behind.also = (*boardpb.Lease).GetHasAttachments
 	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
-		// The others are counted as ForOthers or Stuck already.
+		// Progress has already counted the items that are not the caller's own work, as ForOthers or Stuck.
 		isOwnWork := l.Pending() && leaseinfo.IsWorkFor(l, principal) && stuck.cause(l) == nil
 		if isOwnWork && (l.HasAttachments || behind.cause(l) != nil) {
 			n++
@@ -85,7 +88,8 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	return n
 }
 
-// add notes what keeps an item from the caller. cause is what it waits for in vain, or nil.
+// add counts the item l if it is stuck or meant for others. cause is the item that makes it stuck, or nil. A cause also becomes
+// an example in Parked.
 func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
 	switch {
 	case !l.Pending():

@@ -15,8 +15,9 @@ var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAd
 	usesLevel3: (*boardpb.Purge).GetCancelled, check: checkPurge, recall: recallTally, apply: Purge,
 	reach: func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
 
-// Purge removes finished items with their results, in one bounded step. If the pattern matches no items
-// but owned keys, it removes those keys instead.
+// Purge removes finished items with their results. If the pattern meets no namespace of items but one of owned keys, it removes
+// those keys instead. One call is a step of bounded size: if it stops early, the answer's Key says where the next step goes on
+// (o.After).
 func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 	pattern, _ := state.ParsePattern(o.Pattern) // checked before
 	p := purger{x: x, dryRun: o.DryRun, tally: &boardpb.Tally{}}
@@ -25,13 +26,16 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		if !slices.ContainsFunc(x.Schema().Meets(pattern), isOwned) {
 			return r
 		}
-		if !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) { // nobody else may delete any key of another owner
+		// Only an operator may delete the keys of other owners.
+		if !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator"}
 		}
 		walk, consider = x.EntryKeys, p.considerResult
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
 	isFirstRealStep := !o.DryRun && o.After == ""
+	// An item that comes after a pattern waits until some item has matched it, and removed items normally count as matches.
+	// EndRun stops that for the purged items, so that they do not let the next run of a pipeline start early.
 	if isFirstRealStep && (o.State == done || o.Cancelled) {
 		x.EndRun(pattern, x.Wall()-o.OlderThanMs, o.State == done)
 	}
@@ -57,11 +61,14 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 
 // RemoveExpired removes a bounded number of the done items that their namespaces no longer keep.
 func RemoveExpired(x *state.Txn) {
-	if x.Unsettled() || x.Budget().Spent() { // the deadline stays, so a tick comes back to it
+	// The board still has follow-up work from earlier commands, or this log entry has done all the work that it may. The items
+	// stay due, so a later tick of the clock removes them.
+	if x.Unsettled() || x.Budget().Spent() {
 		return
 	}
 	p := purger{x: x, byRetention: true, tally: &boardpb.Tally{}}
 	for _, key := range x.Expired(state.ExpiredPerStep) {
+		// An expired item is "spared", which means kept for now, while an item that comes after it waits for its files.
 		if !x.SpareExpired(x.Lease(key)) {
 			p.removeItem(x.Lease(key), x.Space(key).KeepResults)
 		}
@@ -69,10 +76,11 @@ func RemoveExpired(x *state.Txn) {
 			return
 		}
 	}
+	// Spared items that nobody waits for any more become due for removal again.
 	x.ReturnSpared()
 }
 
-// RemoveSpared removes an item that retention has spared so far.
+// RemoveSpared removes an expired item that RemoveExpired has kept so far.
 func RemoveSpared(x *state.Txn, key string) {
 	x.Budget().Spend(4 * budget.Change)
 	purger{x: x, byRetention: true, tally: &boardpb.Tally{}}.removeItem(x.Lease(key), x.Space(key).KeepResults)
@@ -100,6 +108,7 @@ func (p purger) isNeeded(l *boardpb.Lease) bool {
 
 func (p purger) considerItem(key string, o *boardpb.Purge) {
 	switch l := p.x.Lease(key); {
+	// The purge does not select this item.
 	case l.State != o.State || l.Cancelled != o.Cancelled || !p.oldEnough(l.EndedWallMs, o):
 	case p.isNeeded(l):
 		p.tally.Needed++
@@ -109,8 +118,8 @@ func (p purger) considerItem(key string, o *boardpb.Purge) {
 	}
 }
 
-// considerResult removes an owned key if all the items that it was written for are in the wanted state.
-// What was written for no item, or for one that is gone, counts as done.
+// considerResult removes an owned key if all the items for which its versions were written are in the state that the purge
+// selects. A version that was written for no item, or for an item that is gone, counts as one of a done item.
 func (p purger) considerResult(key string, o *boardpb.Purge) {
 	if o.KeepResults || !isOwned(p.x.Space(key)) {
 		return
@@ -154,9 +163,9 @@ func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
 	}
 }
 
-// remove reports a purged key as deleted, so whoever mirrors the board from its feed stays right.
+// remove removes a key and emits a delete event for it, so that whoever mirrors the board from its feed drops the key too.
 func (p purger) remove(key string) {
-	if !p.byRetention { // nobody reads its tally
+	if !p.byRetention { // retention answers no caller, so it need not count bytes
 		p.tally.PurgedBytes += p.x.KeyBytes(key)
 	}
 	if p.dryRun {
@@ -170,7 +179,7 @@ func (p purger) remove(key string) {
 	p.x.Emit(ev)
 }
 
-// mayBePurged tells whether a key without a record may have had one.
+// mayBePurged tells whether the board may have removed keys without a trace, so that an unknown key may once have existed.
 func mayBePurged(b *state.Board) bool {
 	return b.AtLevel(state.Level2) && b.Head().GetForgottenRev() > 0
 }

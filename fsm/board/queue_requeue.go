@@ -13,7 +13,8 @@ import (
 
 // This file puts items that have ended back into the queue. Doing so with a done item "sends back" its result.
 
-// itemToRequeue finds an item that must have a status, and the generation that the caller saw if it names one.
+// itemToRequeue returns the item under a key, or a refusal unless it has the given status. If generation is not nil, the item
+// must also still have that generation.
 func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generation *uint64) (*boardpb.Lease, *boardpb.Result) {
 	if _, r := leasedSpace(x, key); r != nil {
 		return nil, r
@@ -37,7 +38,7 @@ func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
 	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
 }
 
-// Unpark makes a parked item claimable again, with all its attempts, or ends the delay of a delayed one.
+// Unpark makes a parked item claimable again and resets its count of attempts, or ends the delay of a delayed item.
 func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
 	if o.Delayed {
 		return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DELAYED, o.IfGeneration)
@@ -87,6 +88,7 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	}
 }
 
+// requeue is Requeue without the limit on rounds. rounds is the item's new count of how often jobs have sent its result back.
 func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds) {
 	next, ev := x.CloneLease(l), x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Generation, ev.Reason = boardpb.Kind_KIND_UNPARK, leaseSurface, l.Key, l.Generation, note
@@ -113,8 +115,8 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 	x.Emit(ev)
 }
 
-// retried is what the next claimants are told. A result that was sent back, and the note that came with it, stay
-// until the item is done again or a new note replaces that one.
+// retried returns what the item's next claimants are told about this retry. A result that was sent back stays in that record
+// until the item is done again. So does the note that came with it, unless a new note replaces it.
 func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 	switch {
 	case l.State == done && l.Posted:
@@ -126,8 +128,9 @@ func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 	return l.Retried
 }
 
-// Redo puts a done or held item back into the queue, because it has used a result that was sent back. A held attempt
-// ends as a cancelled one, which is the cause at which every worker stops its job, and it does not count.
+// Redo puts a done or held item back into the queue, because it has used another item's result that was since sent back. If the
+// item is held, its attempt ends as cancelled, because every worker stops its job for that cause. That attempt does not count
+// towards the item's limit.
 func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	if l.State == done {
 		requeue(x, l, note, l.Rounds) // nobody has rejected its own result, so this is no further round
@@ -138,7 +141,8 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		lastLease(x, l.Loop)
 	}
 	next := x.CloneLease(x.Lease(l.Key))
-	if next.Reason = ""; next.Retried == nil { // an earlier note still says what to do better
+	// Keep the record of an earlier retry, because its note still says what to do better.
+	if next.Reason = ""; next.Retried == nil {
 		next.Retried = retried(x, next, note)
 	}
 	next.Previous = slices.Clone(next.Previous)
@@ -153,7 +157,8 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	x.PutLease(next)
 }
 
-// withOutdatedWork returns a copy of an attempt from whose partial work nobody will resume.
+// withOutdatedWork returns a copy of an attempt in which its partial work is marked as outdated, so that nobody resumes from
+// it.
 func withOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
 	if p = state.ClonePrevious(p); len(p.PartialRefs) > 0 {
 		p.OutdatedRefs, p.PartialRefs = p.PartialRefs, nil
@@ -161,7 +166,8 @@ func withOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
 	return p
 }
 
-// isOutdated tells that what an attempt still writes is made from an input or a result that has been replaced.
+// isOutdated tells whether an ended attempt worked from an input or a result that has since been replaced. Whatever that
+// attempt still writes is then outdated too.
 func isOutdated(p *boardpb.Previous) bool {
 	return p.InputRef != "" || len(p.OutdatedRefs) > 0 || leaseinfo.WasStopped(p)
 }

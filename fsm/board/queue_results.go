@@ -16,10 +16,11 @@ type ResultsQuery struct {
 	Pattern, After string
 	Limit          uint32
 	Unfinished     bool     // also the items that are not done; they have no result
-	Keys           []string // only these, in ascending order; none: all
+	Keys           []string // if not empty, only these keys, which must be in ascending order
 }
 
-// Results returns the done items of a pattern in the order of their keys. next works as in List.
+// Results returns a page of a pattern's done items, in the order of their keys. Pass next as after to get the next page. It is
+// "" on the last page.
 func Results(b *state.Board, pattern string, limit uint32, after string) (items []Finished, next string, r *boardpb.Result) {
 	return SelectResults(b, ResultsQuery{Pattern: pattern, Limit: limit, After: after})
 }
@@ -68,7 +69,8 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 	return items, next, nil
 }
 
-// anyStatus leaves out the result of an item that is not done, which may be that of an earlier run.
+// anyStatus returns the input and the result of an item of any status. It leaves out the result unless the item is done,
+// because that result may be from an earlier run.
 func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 	item := finished(b, l)
 	if l.State != done {
@@ -77,8 +79,8 @@ func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 	return item
 }
 
-// FailureOf says why the last attempt at an unfinished item did not finish it, or is empty.
-// If that attempt only gave the item back, the failure before it counts, unless the input was edited since.
+// FailureOf says why the last attempt at an unfinished item did not finish it, or returns "". If that attempt only released the
+// item, it reports the failure before that attempt, unless the input has been edited since.
 func FailureOf(l *boardpb.Lease) string {
 	reason := lastReason(l)
 	if p := leaseinfo.FailureBeforeReleases(l); reason == "" && p != nil && p.InputRef == "" {

@@ -13,9 +13,10 @@ import (
 	"raftboard/internal/fsm/attempts"
 )
 
-// A worker can put its item under review, for example to run a check before it accepts a result. While the review lasts,
-// a completion only stores an offer, and the lease goes on. Notes and the files of failed attempts are kept for the next
-// attempt. A pointer is a small named value that changes by compare-and-swap.
+// A worker can put its item under review, for example to run a check before it accepts a result. While the review lasts, a
+// completion does not end the lease: it only stores the proposed result, which is called an offer. The review's notes and the
+// files of failed attempts are kept for the next attempt.
+// This file also has pointers. A pointer is a small named value that changes by compare-and-swap.
 
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.
 var (
@@ -25,7 +26,7 @@ var (
 		check: checkMovePointer, apply: movePointer})
 )
 
-// The cases of their refusals, in Result.Field.
+// The values of Result.Field in the refusals of these two operations.
 const (
 	fieldAttempt = "attempt"
 	fieldPointer = "pointer"
@@ -71,6 +72,8 @@ func checkSmallValue(field string, v []byte, most int) *boardpb.Result {
 	return checkValue(field, v)
 }
 
+// review begins, resumes or ends the review of an item, as o.Step says. With or without a step, it stores the note and the
+// files that o brings.
 func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	if r := mayReview(x, o); r != nil {
 		return r
@@ -101,7 +104,9 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 		slices.SortFunc(v.Notes, func(a, b *boardpb.ReviewNote) int { return cmp.Compare(b.Generation, a.Generation) })
 	}
 	x.PutItemReview(v)
-	fits := x.FitsHalfTheReserve // the other half is for those who can still finish
+	// The memory budget has a reserve that lets running jobs finish. An attempt that still holds its item may use all of it. An
+	// attempt that has ended may use only half, and leaves the rest to those that can still finish.
+	fits := x.FitsHalfTheReserve
 	if l := x.Lease(o.Key); l.State == held && l.Generation == o.Generation {
 		fits = x.FitsBudgetReserve
 	}
@@ -116,9 +121,12 @@ func lostBetweenJobs(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool
 	}
 	v := x.ItemReview(l.Key)
 	asksForRefund := v.GetRefundIfLost() && v.Generation == l.Generation
-	return asksForRefund && l.Attempts > 0 && !isUnconfirmed(l) // an unconfirmed grant has had its refund
+	// A grant is unconfirmed if it went to a waiting claim whose caller never answered. Such an attempt is refunded anyway.
+	return asksForRefund && l.Attempts > 0 && !isUnconfirmed(l)
 }
 
+// mayReview returns a refusal or nil. A step of a review needs the current lease. A note or files without a step may also come
+// from the owner of an attempt that has ended.
 func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	if o.Step != boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED {
 		return OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
@@ -132,7 +140,8 @@ func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	return nil
 }
 
-// checkGrowth refuses the staged reviews and pointers if they take more memory than before, and more than fits.
+// checkGrowth refuses this Txn's changes to reviews and pointers if they increase the memory in use, and fits says that there
+// is no room for that.
 func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb.Result {
 	if x.ReviewGrowth() > 0 && !fits(0) {
 		return overBudget(x.Cluster(), key, x.Shortage(0))
@@ -140,12 +149,13 @@ func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb
 	return nil
 }
 
-// offer is the rest of Complete for a lease whose holder reviews its completions.
+// offer takes over from Complete if the item is under review. It stores the result as an offer, and renews the lease.
 func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Result {
 	v = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, Failed: v.Failed, CarriedFiles: v.CarriedFiles,
 		RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter}
-	x.PutItemReview(v) // the new offer may have the room of the last
+	x.PutItemReview(v) // drop the previous offer first, so that the new one can use its room
 	if resultOf(o) != nil {
+		// With true, storeResult only checks that the result could be stored.
 		if r := storeResult(x, o, true); r != nil {
 			return r
 		}

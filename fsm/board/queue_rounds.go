@@ -15,13 +15,14 @@ import (
 // the rounds, and parks the item beyond the setting max_rounds.
 
 const (
-	// settledMs is how long a result must stand to end its rounds. A job that runs an item again each night is no loop.
+	// A result that has stood for settledMs starts a new count of rounds when it is sent back. So a job that runs an item again
+	// each night does not count as an endless review.
 	settledMs = 12 * 3_600_000
 
 	fieldRounds = "max_rounds" // wrong_state: a job may not retry an item that this setting has parked
 )
 
-// nextRounds returns the rounds of an item that the command puts back into the queue.
+// nextRounds returns the count of rounds that an item will have once the command has put it back into the queue.
 func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
 	if !x.AtLevel(state.Level6) || !l.Posted || l.State == free {
 		return l.Rounds
@@ -31,7 +32,7 @@ func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
 		reviewer = reviewerOfCaller(x, l)
 	}
 	switch {
-	case reviewer == "": // a person has decided that it goes on
+	case reviewer == "": // no job sent the command, so a person has decided that the item goes on, and the count is reset
 		return nil
 	case l.State != done:
 		return l.Rounds
@@ -41,8 +42,9 @@ func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
 	return &boardpb.Rounds{Count: l.Rounds.Count + 1, SinceWallMs: l.Rounds.SinceWallMs, Reviewer: strings.Clone(reviewer)}
 }
 
-// reviewerOfCaller is an item that uses the result of l, and that the caller holds or, as an agent, has completed.
-// It serves the commands that name no item, such as those of older clients and of batches.
+// reviewerOfCaller guesses which item's job is sending back the result of l. It returns an item that uses this result, and that
+// the caller holds or, as an agent, has completed. It returns "" if it finds none. The guess is needed for commands that do not
+// say for which item they are sent, such as those of older clients and of batches.
 func reviewerOfCaller(x *state.Txn, l *boardpb.Lease) string {
 	left := originSample
 	for _, walk := range x.WaitersOf(l) {
@@ -63,7 +65,8 @@ func exceedsRounds(x *state.Txn, rounds *boardpb.Rounds) bool {
 	return limit > 0 && rounds.GetCount() > limit
 }
 
-// parkForRounds parks an item that has just been sent back. A refusal would let its rejected result pass for a good one.
+// parkForRounds parks an item that has just been sent back once too often. The board does not refuse to send it back, because
+// the item would then stay done, and its rejected result would pass for a good one.
 func parkForRounds(x *state.Txn, key string) {
 	l := x.CloneLease(x.Lease(key))
 	l.State, l.EndedTMs, l.EndedWallMs = parked, x.T(), x.Wall()

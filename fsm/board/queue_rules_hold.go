@@ -11,7 +11,8 @@ import (
 // tells claims about such a hold, and serves the waiting ones when a rule "eases", which means that it allows grants
 // again.
 
-// heldBack refuses a claim by name that a queue rule does not allow now, or returns nil. A renewal is no grant.
+// heldBack refuses a claim by name that a queue rule does not allow now, or returns nil. Rules do not apply to a key that the
+// caller already holds, because that claim only renews the lease, nor to a question that the command answers at once.
 func heldBack(x *state.Txn, keys []string) *boardpb.Result {
 	if x.RuleCount() == 0 {
 		return nil
@@ -43,7 +44,8 @@ func isHeldBack(r *boardpb.Result) bool {
 	return false
 }
 
-// describePassedOver adds to an answer without an item why the ready ones did not count, and whether more will come.
+// describePassedOver completes the answer to a claim that got no item. It adds why the claim could not have any of the ready
+// items, and whether more items may come.
 func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces []*state.Space) {
 	if x.RuleCount() == 0 && r.Counts.Assigned == 0 && !x.HasAttachments() {
 		return
@@ -55,6 +57,8 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	if describeHold(x, r, x.PatternHold(p, spaces, claimant(x))); r.Field != "" {
 		return
 	}
+	// The caller does not support attachments, and would have got another answer if it did. So the item is left to newer
+	// workers.
 	if x.HasAttachments() && !x.Command().TakesAttachments && x.FirstClaimable(p, spaces, x.Claimant(Caller(x), true), 0) != x.FirstClaimable(p, spaces, Caller(x), 0) {
 		r.Field, r.Holder = boardpb.FieldAssigned, newerWorkers
 	} else if r.Counts.Assigned > 0 {
@@ -62,7 +66,8 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	}
 }
 
-// recallPassedOver gives a repeated answer without an item what the rules say now, since that part is not remembered.
+// recallPassedOver does the work of describePassedOver for a retried claim that got no item. The board does not store that part
+// of an answer, so the retry gets what the rules say now.
 func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	p, why := state.ParsePattern(r.Key)
 	if why != "" || x.RuleCount() == 0 {
@@ -78,8 +83,8 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	}
 }
 
-// ServeWait gives a waiting claim the answer that a new claim would get, unless that is to wait. The Txn must
-// have changed no item, because the queues would not show that.
+// ServeWait gives a waiting claim the answer that a new claim would get, unless a new claim would have to wait too. It tells
+// whether the wait has ended. The Txn must not have changed any item, because the queues do not show uncommitted changes.
 func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	key := ""
 	switch {
@@ -94,11 +99,12 @@ func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	return x.Wait(w.Number) == nil
 }
 
-// DefersServing tells whether waiting claims must be served after this commit instead of in it. A rule that eases
-// lets items through that the commit has not changed, and those may be more urgent than the ones that it has.
+// DefersServing tells whether waiting claims must be served after this commit instead of in it. That is so if the commit adds a
+// rule, which applies only from the next commit on. It is also so if a rule eases: items that the commit has not changed then
+// become claimable, and they may be more urgent than the changed ones.
 func DefersServing(x *state.Txn) bool { return x.AddsRule() || len(wantedRules(x)) > 0 }
 
-// wantedRules lists the rules that this Txn eases, if a waiting claim can be granted now.
+// wantedRules returns the patterns of the rules that this Txn eases. It returns nil unless a waiting claim can be granted now.
 func wantedRules(x *state.Txn) []state.Pattern {
 	eased, wanted := x.EasedRules(), false
 	if len(eased) == 0 {

@@ -7,14 +7,15 @@ import (
 	"raftboard/fsm/state"
 )
 
-// stuckFinder finds what keeps a blocked item from running until somebody acts. It looks at each item and each
-// entry of after once, however many items it is asked about.
+// stuckFinder finds the cause that keeps a blocked item from running until somebody acts. An item waits for the items that it
+// needs, and for the entries of its After list, each a key or a pattern. The finder looks at each item and each such entry only
+// once, however many items it is asked about.
 type stuckFinder struct {
 	board  *state.Board
-	causes map[obstruction]*boardpb.Lease // nil: it is not stuck
+	causes map[obstruction]*boardpb.Lease // the answers so far; a nil value means not stuck
 
 	also func(*boardpb.Lease) bool // if set, the pending items that it accepts are causes too
-	own  *boardpb.Lease            // and so is this one
+	own  *boardpb.Lease            // if set, this item is a cause too
 }
 
 // obstruction is something that an item waits for: an item that must be done, or an entry of after.
@@ -27,9 +28,9 @@ func newStuckFinder(b *state.Board) stuckFinder {
 	return stuckFinder{board: b, causes: map[obstruction]*boardpb.Lease{}}
 }
 
-// cause is nil, or what an item waits for in vain, directly or through others: a parked or cancelled item that is
-// needed, or a blocked one that comes after a pattern which no item has matched. It may be the item itself.
-// The walk uses its own stack because a chain may be as long as the board.
+// cause returns the item that makes l stuck, directly or through other items, or nil. A cause is a needed item that is parked
+// or cancelled, or a blocked item that comes after a pattern which no item has matched. It may be l itself. The depth-first
+// search uses its own stack, because a chain of items may be as long as the board.
 func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 	switch {
 	case l.State == parked:
@@ -50,6 +51,7 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 			f.causes[next] = found
 			path = append(path, visit{next, rest})
 		}
+		// Leave the obstructions that are fully explored. If a cause was found, it is the cause of everything on the path.
 		for len(path) > 0 && (found != nil || len(path[len(path)-1].rest) == 0) {
 			f.causes[path[len(path)-1].at] = found
 			path = path[:len(path)-1]
@@ -62,7 +64,7 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 	}
 }
 
-// expand returns a cause, or else what may lead to one.
+// expand looks at one obstruction. It returns a cause if it finds one right there, or else the obstructions behind this one.
 func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruction) {
 	if o.isAfter {
 		if p, _ := state.ParsePattern(o.name); state.Covers(p, f.own) {
@@ -96,7 +98,9 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	for _, entry := range l.After {
 		rest = append(rest, obstruction{entry, true})
 	}
-	if l.Wait != "" && l.FreeTMs == 0 { // a wait with a timeout ends by itself
+	// The item's job is suspended until other items end. A wait with a timeout (FreeTMs) ends by itself, and so cannot be
+	// stuck.
+	if l.Wait != "" && l.FreeTMs == 0 {
 		f.board.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
 			if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && f.board.Lease(a.Item).Pending() {
 				rest = append(rest, obstruction{name: a.Item})
@@ -104,6 +108,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 			return true
 		})
 	}
+	// The item also waits for its feeder: an item whose completion makes a trigger post more of the items that it comes after.
 	if feeder := f.board.Lease(l.Lineage.GetFeeder()); feeder != nil {
 		rest = append(rest, obstruction{name: feeder.Key})
 	}
@@ -114,8 +119,8 @@ func isPending(s boardpb.ItemStatus) bool {
 	return !s.Unclaimable() || s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 }
 
-// unmatchedPattern returns a pattern that an item comes after and that no item has matched, or "". It does not count if
-// more items may come: from an open queue, or from a trigger on an unfinished item (a feeder).
+// unmatchedPattern returns a pattern that l comes after and that no item has matched, or "". It ignores a pattern for which
+// items may still come: from an open queue, or from a trigger on an unfinished item (a feeder).
 func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	state.Patterns(l.After, func(entry string, bit uint32) {
 		isUnmatched := l.Awaiting && l.Unmatched&bit != 0
@@ -126,7 +131,8 @@ func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	return found
 }
 
-// eachCovered visits the items of a status that an entry of after stands for. each must not keep them.
+// eachCovered visits the items that have a status and that an entry of After stands for. The callback must not keep the records
+// that it is passed.
 func eachCovered(b *state.Board, entry string, status boardpb.ItemStatus, each func(*boardpb.Lease) bool) {
 	p, _ := state.ParsePattern(entry)
 	b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == status }, func(l *boardpb.Lease) bool { return !state.Covers(p, l) || each(l) })

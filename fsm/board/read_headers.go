@@ -5,7 +5,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// ListHeaders is List, or with a prefix ListUnder, but leaves out the values, which could take a gigabyte for one page.
+// ListHeaders works like List, or like ListUnder if prefix is not nil. It leaves out the values, which could take a gigabyte
+// for one page.
 func ListHeaders(b *state.Board, pattern string, prefix *string, limit uint32, after string) (items []Item, next string, r *boardpb.Result) {
 	if prefix != nil {
 		return listUnder(b, *prefix, limit, after, itemHeader)

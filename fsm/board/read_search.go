@@ -25,7 +25,7 @@ type SearchFilter struct {
 	OldestFirst bool // return the items that were claimed longest ago, in one page
 	Limit       uint32
 	After       string
-	Headers     bool // the entries of each Match leave their values out
+	Headers     bool // leave the values out of the entries of each Match
 }
 
 // Match is a key that Search found. It has an entry, a lease or both.
@@ -54,7 +54,7 @@ func ReadPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
 // Matches is a page of a search. It is only empty if nothing more matches.
 type Matches struct {
 	Rows  []Match
-	Total uint64 // with Count
+	Total uint64 // the number of all matches; set only if the filter has Count
 	Next  string
 }
 
@@ -68,7 +68,8 @@ func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 	return SearchReviewed(b, f, failure, nil)
 }
 
-// SearchReviewed is SearchFailures among the items whose review passes a test. With a test, the status is the caller's name for it.
+// SearchReviewed is SearchFailures among the items whose review passes a test. If review is not nil, f.Status may be a word
+// that the board does not know: the caller's own name for that test.
 func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (out Matches, r *boardpb.Result) {
 	s, r := newSearch(b, f, failure, review)
 	if r != nil {
@@ -88,6 +89,7 @@ func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 			if i, _ := slices.BinarySearchFunc(oldest, l, claimedEarlier); i < page.most {
 				oldest = slices.Insert(oldest[:min(len(oldest), page.most-1)], i, state.CloneLease(l))
 			}
+		// The match lies before or after the page. It is only visited to be counted.
 		case key <= f.After, out.Next != "":
 		default:
 			if m := s.match(key); page.fits(proto.Size(m.Lease) + noteBytes(b, key)) {
@@ -111,7 +113,7 @@ func claimedEarlier(a, b *boardpb.Lease) int {
 	return cmp.Or(cmp.Compare(a.AcquiredTMs, b.AcquiredTMs), strings.Compare(a.Key, b.Key))
 }
 
-// search is a filter that was checked.
+// search is a SearchFilter that has been checked and is ready to run.
 type search struct {
 	SearchFilter
 	failure func(*boardpb.Lease) bool
@@ -173,7 +175,8 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 	}
 }
 
-// acceptsItem applies the filters that the choice of an index has not applied. The text comes last, because it reads values.
+// acceptsItem applies the filters that walk has not already applied by its choice of an index. It tests the text last, because
+// that reads values.
 func (s *search) acceptsItem(key string, l *boardpb.Lease) bool {
 	switch {
 	case s.Holder != "" && l.Owner != s.Holder,
@@ -223,6 +226,7 @@ func (s *search) versionWithText(key string, k *state.Key) *boardpb.Entry {
 			}
 		}
 	}
+	// Also try the older versions that have left the key's history, but are kept because an item refers to them.
 	spared := s.b.SparedVersions(key, k.NewestVersion())
 	for i := range spared.Len() {
 		if says(spared, i) {

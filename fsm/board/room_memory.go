@@ -17,7 +17,7 @@ import (
 const hintBudget = "{status} shows which boards use it; save what you need, then remove finished items with {purge-done '**'}, " +
 	"drop earlier versions with {board-compact REV}, or delete a board; an operator can raise it with "
 
-// overBudget is the refusal for a shortage, or nil for nil.
+// overBudget returns the refusal for a shortage of memory or disk, or nil if short is nil.
 func overBudget(c *boardpb.ClusterRecord, key string, short *state.BudgetError) *boardpb.Result {
 	if short == nil {
 		return nil
@@ -44,8 +44,9 @@ func explainBudget(r *boardpb.Result) (message, hint string) {
 		kind, mebibytes(r.Limit), mebibytes(r.Got)), hint
 }
 
-// builtFits refuses the board that a job has built, if a budget has no room for it any more. A restored
-// board may use the reserve, because it may have been saved when it did.
+// builtFits is called when a fork or a restore, which runs as a background job, has built its board in scratch. It refuses that
+// board if a budget no longer has room for it. A restored board may use the reserve beyond the budget, because it may have been
+// using that reserve when it was backed up.
 func builtFits(s, scratch *state.State, c *boardpb.Command, name string) *boardpb.Result {
 	var short *state.BudgetError
 	switch {
@@ -57,20 +58,21 @@ func builtFits(s, scratch *state.State, c *boardpb.Command, name string) *boardp
 	return overBudget(s.Cluster(), "", short)
 }
 
-// jobCluster is the cluster's record for the scratch state of a job, with the budgets that hold when the job starts.
+// jobCluster makes the cluster record for the scratch state of such a job, with the budgets that apply when the job starts.
 func jobCluster(s *state.State) *boardpb.ClusterRecord {
 	c := &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores}
 	if s.AtLevel(state.Level3) {
 		c.MemoryBudgetBytes = state.BudgetOf(s.Cluster()).Bytes
 	}
 	if disk := state.DiskBudgetOf(s.Cluster()).Bytes; disk > 0 {
-		c.DiskBudgetBytes, c.Nodes = disk, []*boardpb.Node{{VolumeBytes: disk}} // without a volume, the setting would not count
+		// A disk budget applies only if some node has reported the size of its volume, so the record gets a stand-in node.
+		c.DiskBudgetBytes, c.Nodes = disk, []*boardpb.Node{{VolumeBytes: disk}}
 	}
 	return c
 }
 
-// upgradeFloor is the least default budget of a cluster that rises to feature level 3: what it holds, and
-// half as much again so that its work goes on.
+// upgradeFloor is the lowest default memory budget for a cluster that rises to feature level 3. It is the memory in use plus
+// half as much again, so that the cluster's work can go on.
 func upgradeFloor(s *state.State) uint64 {
 	if s.BoardCount() == 0 {
 		return 0
@@ -78,6 +80,7 @@ func upgradeFloor(s *state.State) uint64 {
 	return s.MemoryUsed() + s.MemoryUsed()/2
 }
 
+// checkBudget refuses a budget that is out of range. follows names the resource of a node from which the default is derived.
 func checkBudget(field, follows string, bytes uint64) *boardpb.Result {
 	if bytes != 0 && (bytes < state.MinMemoryBudget || bytes > state.MaxMemoryBudget) {
 		return bad(field, "%s; give %s to %s, or 0 to follow the %s of the smallest member",
@@ -86,14 +89,14 @@ func checkBudget(field, follows string, bytes uint64) *boardpb.Result {
 	return nil
 }
 
-// exceedsOldCap tells whether settings have a cap that only feature level 3 allows.
+// exceedsOldCap tells whether the settings cap a board's size at a value that only feature level 3 and later allow.
 func exceedsOldCap(s *boardpb.BoardSettings) bool {
 	return s.GetMaxBoardBytes() > state.MaxBoardBytes && s.GetMaxBoardBytes() <= boardpb.WholeBudget
 }
 
 func mebibytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
-// CheckOldCap gives the refusal that levels 1 and 2 have for such a cap, or nil.
+// CheckOldCap returns the refusal that feature levels 1 and 2 give to a command for which exceedsOldCap is true, or nil.
 func CheckOldCap(c *boardpb.Command) *boardpb.Result {
 	if s := cmp.Or(c.GetBoardCreate().GetSettings(), c.GetBoardSet().GetSettings()); exceedsOldCap(s) {
 		return Explain(bad("max_board_bytes", "%d, at most %d", s.MaxBoardBytes, state.MaxBoardBytes))

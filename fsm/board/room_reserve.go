@@ -10,14 +10,14 @@ import (
 // A full board or cluster still has a reserve beyond its limit, so that running jobs can finish. This file decides which
 // commands belong to the work on a held item, and so may use it.
 
-// makeRoom is MakeRoom for a command that may be a part of the work on an item.
+// makeRoom is Txn.MakeRoom, except that a command which belongs to the work on a held item may also use the reserve.
 func makeRoom(x *state.Txn, key string, need uint64) bool {
 	return x.MakeRoom(key, need) || inHolderReserve(x, need)
 }
 
-// inHolderReserve tells whether a full board or cluster takes so many bytes because a held item needs them. A refusal
-// would fail the job, and only finished jobs make room. A lock on a path ends with the job, so it may use the whole
-// reserve. Everything else stays, and must leave half of the reserve for results.
+// inHolderReserve tells whether the command may take need bytes from the reserve, because it belongs to the work on a held
+// item. A refusal would fail the job, and only finished jobs make room. A lock on a path ends with the job, so it may use the
+// whole reserve. All other data outlasts the job, and must leave half of the reserve for results.
 func inHolderReserve(x *state.Txn, need uint64) bool {
 	if !x.AtLevel(state.Level4) || !worksOnItem(x) {
 		return false
@@ -32,12 +32,13 @@ func inHalfTheReserve(x *state.Txn, need uint64) bool {
 	return x.LiveBytes()+need <= boardLimit(x)+boardLimit(x)/state.ResultsReserve/2 && x.FitsHalfTheReserve(need)
 }
 
-// worksOnItem tells whether the command names an item that its caller holds, or comes from a loop that holds one.
+// worksOnItem tells whether the command names an item that its caller holds, or comes from a loop (a client's session) that
+// holds an item.
 func worksOnItem(x *state.Txn) bool {
 	return namesHeldItem(x) || len(itemsOfLoop(x, 1)) > 0
 }
 
-// itemsOfLoop lists up to limit items that the command's loop holds, or else that its parent holds.
+// itemsOfLoop lists up to limit items that the command's loop holds. If it holds none, those of its parent loop count.
 func itemsOfLoop(x *state.Txn, limit int) []string {
 	loop := x.Loop(x.Command().GetLoop())
 	if loop == nil {

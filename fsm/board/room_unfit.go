@@ -11,12 +11,12 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A worker with until_empty does not wait for room, so it loses a result that a full board refuses. If a supervisor
-// starts it again, it would pay for the same jobs again and again. So from feature level 6 on, the event that records the
-// refusal (its "note") has the size of the work that did not fit, and a full board turns such a worker away until that
-// size fits.
+// A worker with the policy until_empty exits when it runs out of work, and does not wait for room. So it loses a result that a
+// full board refuses. If a supervisor kept restarting it, it would pay for the same jobs again and again. So from feature level
+// 6 on, the event that records the refusal (its "note") has the size of the work that did not fit, and a full board turns such
+// a worker away until that size fits.
 
-// These are the reasons of such a note.
+// The Reason of such a note says what did not fit: a job's result, or a step that the job tried to save.
 const unfitResult, unfitStep = "result", "step"
 
 // noteUnfitWork completes the note of a refusal for lack of room, if the command brought a job's work.
@@ -26,7 +26,8 @@ func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
 		o := op.Complete
 		result := &boardpb.Entry{Key: cmp.Or(o.ResultsKey, o.Key), Value: resultOf(o), Cites: o.Cites,
 			Author: state.Principal(x.Command().Actor), Attachments: withoutTickets(o.Attachments)}
-		if note.Key == result.Key { // and not that of an item which a trigger would post
+		// The refusal may also be about an item that a trigger would post. Only a refusal of the result itself counts here.
+		if note.Key == result.Key {
 			note.Key, note.Generation = o.Key, o.Generation
 			note.Reason, note.UnfitBytes = unfitResult, state.EntryBytes(result)
 		}
@@ -36,13 +37,13 @@ func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
 	}
 }
 
-// checkRoomForWorker refuses a worker that would run a job whose work still does not fit. A board that takes new work
-// refuses nobody, because there the job's output was too large, and the job may have been mended since.
+// checkRoomForWorker refuses a worker that would run a job whose work still does not fit. A board that is not full refuses no
+// worker. On such a board the job's output was simply too large, and somebody may have fixed the job since.
 func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
 	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) || x.HasRoom(0) {
 		return nil
 	}
-	// A running worker must be able to open further loops, for example to announce that it drains.
+	// A running worker must be able to open further loops (sessions), for example to announce that it is shutting down.
 	name := state.WorkerOf(&boardpb.Loop{Principal: state.Principal(x.Command().Actor), Process: worker})
 	if worker.Policy.Draining || x.ActiveLoopOf(name) != nil {
 		return nil
@@ -68,7 +69,7 @@ func wouldRunAgain(x *state.Txn, worker *boardpb.Process, note *boardpb.Event) b
 	return isInScope && matches(worker.Pattern, item.Key) && leaseinfo.IsWorkFor(item, Caller(x))
 }
 
-// fitsNow gives up old history if that makes the room, as the write itself would.
+// fitsNow tells whether the work of a note would fit now. It drops old history if that makes room, as the write itself would.
 func fitsNow(x *state.Txn, note *boardpb.Event) bool {
 	fitsReserve := inReserve
 	if note.Reason == unfitStep {
@@ -80,7 +81,7 @@ func fitsNow(x *state.Txn, note *boardpb.Event) bool {
 // ampleRoom is more than any result or step takes. A board with so much left need not read its notes.
 const ampleRoom = 32 << 20
 
-// whyFull names the limit that the work on a ready or held item may run into.
+// whyFull makes the row of `raftboard why` that names the size limit which the work on a ready or held item may run into.
 func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	canRun := item.Status() == boardpb.ItemStatus_ITEM_STATUS_READY || item.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD
 	if !canRun || !b.AtLevel(state.Level6) {

@@ -14,7 +14,7 @@ import (
 // To steer is to change work that was posted: to cancel, retry or edit items, and to set the rules of queues. This file
 // describes and checks those commands. Package steer applies them.
 
-// constant: the operations of package steer. It decides for each item whether the caller may change it.
+// constant: the operations of package steer. That package decides for each item whether the caller may change it.
 var (
 	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
 	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents, usesLevel5: (*boardpb.RetryItems).GetForgetSteps})
@@ -33,7 +33,8 @@ func itemsOp[O interface {
 	GetItems() *boardpb.Selection
 }](op operation[O]) *descriptor {
 	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallSteered
-	op.keys = func(o O) []string { return selected(o.GetItems()) } // a pattern names no lease
+	// The overdue leases of these keys expire first. A pattern in this list does no harm, because no lease has such a key.
+	op.keys = func(o O) []string { return selected(o.GetItems()) }
 	ownFields := op.usesLevel4
 	op.usesLevel4 = func(o O) bool { return o.GetItems().GetNextKey() != "" || ownFields != nil && ownFields(o) }
 	if op.reach == nil {
@@ -49,7 +50,8 @@ func selected(s *boardpb.Selection) []string {
 	return []string{s.GetPattern()}
 }
 
-// checkSelection refuses a selection that is malformed, or that names a status which the operation does not take.
+// checkSelection refuses a selection that is malformed, or that names a status which allowed rejects. takes is the part of the
+// refusal that says which statuses the operation accepts.
 func checkSelection(s *boardpb.Selection, takes string, allowed func(boardpb.ItemStatus) bool) *boardpb.Result {
 	switch {
 	case len(s.GetKeys()) == 0:
@@ -122,7 +124,7 @@ func setsLevel5Rule(o *boardpb.QueueSet) bool {
 func setsEstimate(o *boardpb.QueueSet) bool { return len(o.GetPerJob()) > 0 }
 
 func checkEstimates(estimates []*boardpb.Count) *boardpb.Result {
-	if len(estimates) > 2*boardpb.MaxBudgets { // one command can replace them all
+	if len(estimates) > 2*boardpb.MaxBudgets { // twice the limit, so that one command can remove all and add as many
 		return bad(budgettext.FieldPerJob, "%d estimates; a rule has at most %d", len(estimates), boardpb.MaxBudgets)
 	}
 	for _, e := range estimates {
@@ -149,7 +151,7 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
 	case o.Rate.GetCount() > 0 && (o.Rate.PerMs < 1 || o.Rate.PerMs > state.MaxDelayMs):
 		return bad("rate", "per_ms is %d; give a window of 1 to %d (366 days)", o.Rate.PerMs, int64(state.MaxDelayMs))
-	case len(o.Budgets) > 2*boardpb.MaxBudgets: // one command can replace them all
+	case len(o.Budgets) > 2*boardpb.MaxBudgets: // twice the limit, so that one command can remove all and add as many
 		return bad("budget", "%d budgets; a rule has at most %d", len(o.Budgets), boardpb.MaxBudgets)
 	}
 	for _, b := range o.Budgets {
@@ -171,9 +173,10 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 	return nil
 }
 
-// recallSteered rebuilds the tally of a remembered answer. The counts of done, outdated and withdrawn items are stored in
-// other fields than its list of numbers, because a node of feature level 3 that restores a backup could not read a longer
-// list.
+// recallSteered rebuilds the tally for a retried command from k, the stored answer. Most counts are in the list k.Numbers.
+// Those of done, outdated and withdrawn items are in k.Number and k.Got instead, because a node of feature level 3 could not
+// read a longer list when it restores a backup. The general code has copied those two fields to r.Limit and r.Got, so this
+// function clears them there.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if recallTally(x, k, r); r.Tally != nil && x.Command().GetRetryItems() != nil {
 		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0

@@ -35,7 +35,7 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	why := Because("cancelled by "+Caller(x), reason)
 	if l.State == held {
 		ev.Holder, ev.To = l.Owner, l.Owner
-		if !planted.Bug("M47") { // the bug: its holder goes on
+		if !planted.Bug("M47") { // tests can plant this bug, in which the holder keeps its lease
 			endLease(x, l, parked, boardpb.EndedBy_ENDED_BY_CANCELLED, why)
 		}
 		x.Emit(ev)
@@ -46,7 +46,9 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	next.State, next.Cancelled, next.EndedBy, next.Reason = parked, true, boardpb.EndedBy_ENDED_BY_CANCELLED, why
 	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
 	x.PutLease(next)
-	if v := x.ItemReview(l.Key); v != nil && x.AtLevel(state.Level5) { // no attempt's ending tells a retry to start afresh
+	// Nobody holds the item, so no attempt ends as cancelled. The review records the cancellation instead, which tells the
+	// attempt after a retry to start afresh.
+	if v := x.ItemReview(l.Key); v != nil && x.AtLevel(state.Level5) {
 		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes, Failed: v.Failed, CancelledAfter: l.Generation})
 	}
 	x.Emit(ev)
@@ -63,12 +65,13 @@ func Because(ours, said string) string {
 	return ours
 }
 
-// ReplaceInput stores another input for an item that nobody holds, and returns a copy of its record that names it.
+// ReplaceInput stores a new input for an item that nobody holds. It returns a copy of the item's record that points to the new
+// input, for the caller to store.
 func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease, *boardpb.Result) {
 	return EditInput(x, l, value, nil)
 }
 
-// EditInput is ReplaceInput for the value, the files or both. What is nil stays as it is.
+// EditInput is ReplaceInput for the value, the files or both. If value or files is nil, that part stays as it is.
 func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.AttachmentList) (*boardpb.Lease, *boardpb.Result) {
 	if r := mayPost(x, l.Key); r != nil {
 		return nil, r
@@ -80,7 +83,7 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 	return storeInput(x, l, w)
 }
 
-// storeInput makes a write the input of an item that nobody holds, and returns a copy of its record that names it.
+// storeInput stores w as the new input of an item that nobody holds, and returns a copy of the record as ReplaceInput does.
 func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *boardpb.Result) {
 	poster, replaced := Poster(x, l), inputOf(x, l)
 	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !isInput(replaced, w.value, w.files)
@@ -90,6 +93,7 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 	}
 	next := x.CloneLease(x.Lease(l.Key))
 	next.HasAttachments = len(w.files) > 0
+	// The author of the input normally counts as the poster. So Poster is set only if somebody else has written the new input.
 	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
 		next.Poster = poster
 	}
@@ -97,29 +101,35 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 		pairWithInput(next, refOf(l.Key, replacedVersion))
 		x.ForgetSteps(next)
 	}
-	if w.copyOf == nil && next.Lineage != nil { // with a value of its own, it is an ordinary item
+	// An item that a trigger has posted becomes an ordinary item once its value is replaced.
+	if w.copyOf == nil && next.Lineage != nil {
 		lineage.Change(next, func(v *boardpb.Lineage) { v.Event, v.CauseItem, v.CauseGeneration = 0, "", 0 })
 	}
-	if replaced != nil { // a restore counts the delay from the input's wall time
+	// A restore from a backup counts DelayMs from the time at which the input was written. The new input is written now, so
+	// take off the time that has already passed.
+	if replaced != nil {
 		next.DelayMs = max(0, next.DelayMs-max(0, x.Wall()-replaced.WallMs))
 	}
 	return next, nil
 }
 
-// DelayItem gives a copy of a free item a delay from now on. 0 ends its delay.
+// DelayItem delays a free item for ms from now on, or ends its delay if ms is 0. l must be a copy of the item's record.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
 	l.Retries = retryfor.AfterCutPause(l, x.T())
-	needsTimeout := l.Wait != "" && l.FreeTMs == 0 // only the end of a delay makes a wait time out
+	// A suspended job's wait times out only when a delay ends. So if the wait has no timeout, even an ms of 0 must set a delay.
+	needsTimeout := l.Wait != "" && l.FreeTMs == 0
 	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 && !needsTimeout {
 		return
 	}
 	l.FreeTMs = x.T() + ms
-	if input := inputHeader(x, l); input != nil { // a restore counts from the input's wall time
+	// A restore from a backup counts DelayMs from the time at which the input was written.
+	if input := inputHeader(x, l); input != nil {
 		l.DelayMs = ms + max(0, x.Wall()-input.WallMs)
 	}
 }
 
-// CheckWaitsExist refuses needs, and keys of after, that name no item, and patterns that can name none.
+// CheckWaitsExist checks what an item is to wait for. It refuses a key in needs or after that is no item, a pattern in after
+// that can match no item, and an entry for which too many items wait already.
 func CheckWaitsExist(x *state.Txn, needs, after []string) *boardpb.Result {
 	for _, key := range needs {
 		switch need := x.Lease(key); {
@@ -144,7 +154,7 @@ func CheckWaitsExist(x *state.Txn, needs, after []string) *boardpb.Result {
 	return nil
 }
 
-// RefuseCycle names the items of a cycle, each of which waits for the next. It returns nil for no cycle.
+// RefuseCycle returns the refusal for a cycle of items, each of which waits for the next. It returns nil if cycle is nil.
 func RefuseCycle(cycle []string) *boardpb.Result {
 	if cycle == nil {
 		return nil
@@ -154,7 +164,7 @@ func RefuseCycle(cycle []string) *boardpb.Result {
 	return r
 }
 
-// WrongStatus refuses to change an item in its status.
+// WrongStatus returns the refusal for a change that the item's status does not allow.
 func WrongStatus(l *boardpb.Lease) *boardpb.Result {
 	return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: l.Status().Word(), Generation: l.Generation, Holder: l.Owner}
 }

@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/format/budgettext"
 )
 
-// The cases of refusals about steering, in Result.Field.
+// The values of Result.Field in refusals about steering, which means cancelling, retrying or editing items and setting the
+// rules of queues. Each comment begins with the codes of the refusal.
 const (
 	fieldAfter  = "after"  // not_found, too_large: an entry of after
 	fieldCycle  = "cycle"  // bad_request: the item would wait for itself
@@ -21,8 +22,9 @@ const (
 	FieldItem = "item"
 )
 
-// explainSteering words those refusals, and the answers to claims that steering keeps from an item. The message is
-// empty for any other answer.
+// explainSteering words those refusals. It also words the answer to a claim that got no item because of a queue rule, a
+// cancellation or an assignment. It passes any other refusal on to explainTrigger, whose message is empty if it does not know
+// the refusal either.
 func explainSteering(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Code == boardpb.Code_CODE_UNSPECIFIED:
@@ -58,7 +60,7 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 	return explainTrigger(r)
 }
 
-// cycleText is empty for a repeated answer, which no longer has the names.
+// cycleText lists the keys of a cycle. It is empty in the answer to a retried command, because the board does not store them.
 func cycleText(r *boardpb.Result) string {
 	if len(r.Missing) == 0 {
 		return ""
@@ -78,7 +80,7 @@ func explainKeptFrom(r *boardpb.Result) (message, hint string) {
 	if r.Counts != nil || strings.Contains(r.Key, "*") {
 		lead = "nothing to claim: "
 	}
-	queue := cmp.Or(r.Rule, "its queue") // a repeated answer no longer has the pattern
+	queue := cmp.Or(r.Rule, "its queue") // the answer to a retried claim may lack the rule's pattern
 	switch r.Field {
 	case boardpb.FieldPaused:
 		if r.Rule == "" {
@@ -106,8 +108,8 @@ func explainKeptFrom(r *boardpb.Result) (message, hint string) {
 	return "", ""
 }
 
-// timeLimitReason is the reason of an attempt that the board ended. It writes the limit as Go does, so that it reads
-// the same as when a worker's own clock ends the attempt.
+// timeLimitReason is the reason that the board records when it ends an attempt at its time limit. It formats the limit like a
+// time.Duration, so that the text is the same as when a worker's own clock ends the attempt.
 func timeLimitReason(l *boardpb.Lease) string {
 	ms := l.TimeLimitMs
 	limit := fmt.Sprintf("%gs", float64(ms%60_000)/1000)
@@ -140,7 +142,7 @@ func RateText(rate *boardpb.Rate) string {
 	return fmt.Sprintf("%d/%d%s", rate.Count, n, unit)
 }
 
-// holdText says what a rule allows.
+// holdText says why a queue rule allows no grant now.
 func holdText(h state.Hold) string {
 	switch h.Why {
 	case boardpb.FieldRunningLimit:

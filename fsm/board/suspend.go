@@ -67,7 +67,7 @@ func checkWaitFor(o *boardpb.WaitFor) *boardpb.Result {
 
 func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
-		if !planted.Bug("M72") || x.Lease(o.Key).GetState() != held { // the bug: an earlier holder suspends the item too
+		if !planted.Bug("M72") || x.Lease(o.Key).GetState() != held { // tests can plant this bug: a former holder may suspend
 			return r
 		}
 	}
@@ -91,6 +91,7 @@ func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 	return r
 }
 
+// findOrBeginWait returns the job's wait of this name if that is over. Otherwise it begins or resumes the wait, or refuses it.
 func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *boardpb.Result) {
 	w, sum := x.JobWait(o.Key, o.Name), sumOfTexts(o.Items...)
 	isOver := w.GetState() == boardpb.JobWait_STATE_OVER
@@ -98,6 +99,8 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	switch {
 	case !x.Lease(o.Key).Posted:
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldNotAnItem}
+	// This run of the job differs from the one that began the wait. It waits for something else under the same name, or it has
+	// posted a new child that the finished wait would have covered.
 	case isOther, isOver && x.HasNewChildFor(w, o.Generation):
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldOtherWait}
 	case isOver:
@@ -109,7 +112,8 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	if w == nil && x.UnreadWaits(o.Key) > leaseinfo.MaxUnreadWaits {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldUnreadWaits}
 	}
-	if w == nil { // a wait that has begun is not cut short for room
+	// Only a new wait needs room. One that has begun goes on even if the board is full.
+	if w == nil {
 		if r := RoomFor(x, o.Key, x.WaitGrowth(o)); r != nil {
 			return nil, r
 		}
@@ -121,6 +125,8 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	return w, nil
 }
 
+// refuseSupersededChild refuses a wait for a pattern that matches both a child which the job no longer posts and the children
+// of a later run.
 func refuseSupersededChild(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 	for _, item := range o.Items {
 		if !strings.Contains(item, "*") {
@@ -137,15 +143,17 @@ func refuseSupersededChild(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 func suspend(x *state.Txn, w *boardpb.JobWait) {
 	next := x.CloneLease(endLease(x, refunded(x, x.Lease(w.Key)), free, boardpb.EndedBy_ENDED_BY_RELEASED, leaseinfo.SuspendedAt+w.Name))
 	next.Wait, next.Sleeping = w.Name, w.Sleep
-	if next.State == free { // a limit on attempts that was lowered meanwhile may have parked it, which interrupts the wait
+	// The item is normally free now. But if its limit on attempts was lowered meanwhile, endLease may have parked it, which
+	// interrupts the wait.
+	if next.State == free {
 		next.Reason, next.FreeTMs = "", w.UntilTMs
 	}
 	x.PutLease(next)
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
 }
 
-// isAnswered tells that the command claims a job's question only to complete it at once. No job runs for that, so no
-// queue rule holds it back.
+// isAnswered tells whether l is a question that a job waits for, and the command claims it only to complete it at once with the
+// answer. No job runs for that claim, so no queue rule holds it back.
 func isAnswered(x *state.Txn, l *boardpb.Lease) bool {
 	completes := func(op *boardpb.TxnOp) bool { return op.GetComplete().GetKey() == l.Key }
 	return l.Assignee != "" && x.IsAwaited(l.Key) && slices.ContainsFunc(x.Command().GetTxn().GetOps(), completes)

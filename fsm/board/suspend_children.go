@@ -9,12 +9,13 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job that waits runs from the top after each wait, and so posts its children again. It may also start afresh, without
-// its saved steps, and then meets the children of its earlier start. This file decides what such posts do when their keys
-// are taken. The job has a "mark" (boardpb.Awaited) for each child of its present start, with a checksum of what it
-// posted.
+// A job that waits runs from the top after each wait, and so posts its children again. A job may also start afresh, without its
+// saved steps, and then finds the children of its earlier start on the board. This file decides what such posts do when their
+// keys are in use. For each child that the job has posted since it last started afresh, the board keeps a "mark"
+// (boardpb.Awaited) with a checksum of what was posted.
 
-// constant: the operation repeat_children. It takes no rev and leaves no event.
+// constant: the operation repeat_children, with which a later run of a job says that it still posts these children. It takes no
+// rev and leaves no event.
 var repeatChildrenOp = keyOp(operation[*boardpb.RepeatChildren]{level: state.Level6, role: writers, surface: leaseSurface, flags: needsLoop,
 	check: checkRepeatChildren, apply: repeatChildren})
 
@@ -64,7 +65,8 @@ func repeatChild(x *state.Txn, mark *boardpb.Awaited, generation uint64, step st
 	return nil
 }
 
-// sumOfChild does not depend on the order of the files, which often comes from listing a directory.
+// sumOfChild returns the checksum for a child's mark. The sum does not depend on the order of the files, because that order
+// often comes from listing a directory.
 func sumOfChild(item *boardpb.Item) []byte {
 	var files []string
 	for _, file := range item.Attachments {
@@ -87,19 +89,23 @@ func hasMarkFor(x *state.Txn, parent string, item *boardpb.Item) bool {
 	if bytes.Equal(mark.InputSum, sumOfChild(item)) {
 		return true
 	}
-	// The members of an object may come in another order in each run.
+	// The members of a JSON object may come in another order in each run, which changes the checksum. So also accept a value
+	// that equals the stored input as JSON, if the mark fits that input.
 	stored := &boardpb.Item{Value: inputOf(x, x.Lease(item.Key)).GetValue(), Assignee: item.Assignee, Question: item.Question,
 		Attachments: item.Attachments}
 	return bytes.Equal(mark.InputSum, sumOfChild(stored)) && leaseinfo.EqualJSON(stored.Value, item.Value)
 }
 
-// isPostedAgain tells that a job, which runs from the top after a wait, has made this post in an earlier run. A post
-// that comes after the wait for its item is no such repeat: the job wants another result, as in the next round of a loop.
+// isPostedAgain tells whether a job only repeats a post of an earlier run. A post is no repeat if the present run has already
+// waited for that item: the job then wants another result, as in the next round of a loop.
 func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	if o.Children {
+		// With AcceptIdentical, the job is content with the result that it has already seen, unless the item is assigned to
+		// somebody.
 		takesSameResult := o.AcceptIdentical && item.Assignee == ""
 		return hasMarkFor(x, o.Fence.Key, item) && (takesSameResult || !x.HasSeenEndOf(x.Lease(o.Fence.Key), item.Key))
 	}
+	// The rest is for a job that posts ordinary items, which have no marks.
 	if o.SkipExisting || !itemExists(x, item.Key) {
 		return false
 	}
@@ -111,15 +117,16 @@ func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	return !wasAskedBeforeFreshStart && mayBeOwnPost(x, parent, item)
 }
 
-// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run. It also leaves out
-// a child, because the job would have a mark for its own.
+// mayBeOwnPost tells whether the job of parent may have posted the identical item that is on the board. That rules out an item
+// that is older than parent, such as one from last night's run. It also rules out any child, because the job would have a mark
+// for a child of its own.
 func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool {
 	l := x.Lease(item.Key)
 	return l.PostedPos > parent.PostedPos && l.ChildOf == 0 && isIdentical(x, l, item)
 }
 
-// mayAdopt tells whether an item that is on the board without a mark may become a child as it is. A question never
-// does, because its answer may have been given for other work.
+// mayAdopt tells whether an item that is on the board without a mark may become a child as it is. An item with an assignee,
+// such as a question, never may, because its answer may have been given for other work.
 func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	parent := x.Lease(o.Fence.Key)
 	switch {
@@ -131,7 +138,8 @@ func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	return mayBeOwnPost(x, parent, item)
 }
 
-// postTakenChild makes a child of an earlier start of the job run again, and refuses any other item that has the key.
+// postTakenChild posts a child whose key is in use. If the item under that key is a child from an earlier start of the job, it
+// runs again. In any other case the post is refused.
 func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *boardpb.Result {
 	if mayRedoChild(x, parent, x.Lease(item.Key)) {
 		return redoChild(x, item)
@@ -150,11 +158,14 @@ func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *bo
 
 func mayRedoChild(x *state.Txn, parent, child *boardpb.Lease) bool {
 	isOfEarlierStart := child.ChildOf == leaseinfo.ParentSum(parent.Key) && x.Awaited(parent.Key, "", child.Key) == nil
-	isRedoneByThisList := child.PostedVersion != x.LeaseBefore(child.Key).GetPostedVersion() // it gets its mark at the list's end
+	// Children get their marks only at the end of an Enqueue. Until then, a new input shows that this command has redone the
+	// child.
+	isRedoneByThisList := child.PostedVersion != x.LeaseBefore(child.Key).GetPostedVersion()
 	return isOfEarlierStart && !isRedoneByThisList && !isInputOf(parent, child)
 }
 
-// isInputOf tells whether a new result of an item would make a job start afresh, which would redo the item without end.
+// isInputOf tells whether a job needs an item or comes after it. A new result of that item would make the job start afresh. So
+// if the job could redo the item as its child, the two would restart each other without end.
 func isInputOf(job, item *boardpb.Lease) bool {
 	covers := func(entry string) bool {
 		p, _ := state.ParsePattern(entry)
@@ -163,8 +174,9 @@ func isInputOf(job, item *boardpb.Lease) bool {
 	return slices.Contains(job.Needs, item.Key) || slices.ContainsFunc(job.After, covers)
 }
 
-// mayCloseCycle tells whether a redo links a child anew to something that waits in its turn. It spares a long chain of
-// unfinished children a search in each log entry.
+// mayCloseCycle tells whether redoing the child old as item could close a cycle. It cannot if the child is still pending, keeps
+// its After list, and gets no new prerequisite that itself waits for items. This test avoids a search for cycles in each log
+// entry when a job redoes a long chain of unfinished children.
 func mayCloseCycle(x *state.Txn, old *boardpb.Lease, item *boardpb.Item) bool {
 	if !old.Pending() || !slices.Equal(old.After, item.After) {
 		return true
@@ -178,8 +190,8 @@ func mayCloseCycle(x *state.Txn, old *boardpb.Lease, item *boardpb.Item) bool {
 
 const noteOfRedoneChild = "its parent has started afresh"
 
-// redoChild edits a child in place and puts it back into the queue. To delete and post it would strand the siblings that
-// need it. The child is the job's own, whichever worker has posted it, so the job needs no further right.
+// redoChild edits a child in place and puts it back into the queue. Deleting it and posting it again would strand the siblings
+// that need it. The child belongs to the job, whichever worker has posted it, so no permission is checked.
 func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	if r := CheckWaitsExist(x, item.Needs, item.After); r != nil {
 		return r
@@ -225,7 +237,7 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: item.Key, Version: next.PostedVersion}
 }
 
-// markChildren runs when all items of an Enqueue are on the board.
+// markChildren gives the job a mark for each item of an Enqueue. It runs when all those items are on the board.
 func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if !x.Lease(o.Fence.Key).Posted {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Fence.Key, Field: fieldNotAnItem}
@@ -242,11 +254,12 @@ func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	return refuseMixedPatterns(x, o, followers)
 }
 
-// mixedScan bounds refuseMixedPatterns, so that it fits into a log entry.
+// mixedScan bounds how many keys refuseMixedPatterns looks at, so that one log entry does not take too long.
 const mixedScan = 20_000
 
-// refuseMixedPatterns keeps a child from coming after a pattern of children. Unlike that of a wait, such a pattern stands for
-// all items that match, so tomorrow's job would also get today's results. It is refused today, while somebody is watching.
+// refuseMixedPatterns refuses a child that comes after a pattern which matches the children of any job. In a wait, a pattern
+// stands only for the job's own children. In After it stands for all items that match, so tomorrow's run of the job would also
+// get today's results. The post is refused on the first day already, while somebody is watching.
 func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, followers []*boardpb.Item) *boardpb.Result {
 	left, isChecked := mixedScan, map[string]bool{}
 	for _, follower := range followers {

@@ -22,7 +22,7 @@ var (
 		reach: func(o *boardpb.TriggerAdd) Reach {
 			switch {
 			case o.SwitchesSchedule():
-				return noKeys(o) // only the state knows them
+				return noKeys(o) // it only pauses or resumes a schedule, whose keys only the stored trigger has
 			case isSchedule(o):
 				return triggerReach(scheduleEvent, "", ItemPrefix(o.GetPost()))
 			}
@@ -30,14 +30,14 @@ var (
 		}})
 	triggerRemoveOp = newOp(operation[*boardpb.TriggerRemove]{level: state.Level4, role: queueAdmins, flags: says,
 		check: func(o *boardpb.TriggerRemove) *boardpb.Result { return checkTriggerName(o.Name) },
-		reach: noKeys[*boardpb.TriggerRemove]}) // only the state knows them
+		reach: noKeys[*boardpb.TriggerRemove]}) // the keys that the credential must cover are in the stored trigger
 )
 
 // The cases of refusals about triggers, in Result.Field.
 const (
-	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state, wrong_mode: the key is its name
-	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all its items
-	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions names a key
+	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state, wrong_mode: Result.Key is the trigger's name
+	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all the keys that the trigger would post
+	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions has a pattern of keys, not of agents' names
 	fieldOwed         = "owed"    // timeout: triggers have yet to post items of the pattern
 )
 
@@ -46,7 +46,9 @@ const (
 	stalledEvent  = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 )
 
-// ItemPrefix is what the keys of a trigger's items begin with. People give it as a folder, a stem or a pattern.
+// ItemPrefix returns the prefix of the keys of a trigger's items. People give it as a folder (claims/verify), as the start of a
+// key (claims/verify-) or as a pattern (claims/verify/*). Trailing stars are cut off. A text that ends in neither a star nor a
+// separator is a folder, and gets a slash.
 func ItemPrefix(post string) string {
 	if stem := strings.TrimRight(post, "*"); stem != post || strings.TrimRight(post, "/-_.") != post {
 		return stem
@@ -104,8 +106,11 @@ func isStallTime(ms int64) bool { return stall.GrainMs <= ms && ms <= state.MaxD
 // CheckTrigger refuses a trigger that could never fire, or whose items the caller may not post.
 func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 	switch on, _ := state.ParsePattern(t.On); t.Event {
+	// A schedule watches no keys, so it has no pattern to check.
 	case scheduleEvent:
 	case questionEvent:
+		// Questions are messages, so the board needs a transcript. The pattern must match the names of agents, and not look
+		// like a key.
 		if r = Has(x.Settings(), transcriptSurface); strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
 			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
 		}
@@ -129,12 +134,14 @@ func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 // SpaceOfItems is the leased namespace that has all items of a trigger, or nil.
 func SpaceOfItems(schema *state.Schema, t *boardpb.Trigger) *state.Space {
 	items, _ := state.ParsePattern(t.Post + "*")
+	// Find the namespace of a sample key, and check that it covers all other keys with the prefix too.
 	if space := schema.Find(t.Post + "1"); space != nil && space.Mode == boardpb.Mode_MODE_LEASED && space.Pattern.Covers(items) {
 		return space
 	}
 	return nil
 }
 
+// refuseStrandedTrigger refuses new settings under which an existing trigger could no longer post its items.
 func refuseStrandedTrigger(x *state.Txn, settings *boardpb.BoardSettings, schema *state.Schema) *boardpb.Result {
 	noItems := slices.Contains(settings.Without, leaseSurface) || slices.Contains(settings.Without, kvSurface)
 	if t := x.FindTrigger(func(t *boardpb.Trigger) bool { return noItems || SpaceOfItems(schema, t) == nil }); t != nil {
@@ -143,7 +150,7 @@ func refuseStrandedTrigger(x *state.Txn, settings *boardpb.BoardSettings, schema
 	return nil
 }
 
-// explainTrigger words those refusals. The message is empty for any other answer.
+// explainTrigger words the refusals about triggers. The message is empty for any other answer.
 func explainTrigger(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == fieldTriggerPost && r.Code == boardpb.Code_CODE_WRONG_MODE:

@@ -12,12 +12,13 @@ import (
 // has a depth: how many triggers in a row have led to it. A write inherits the depth of the item for which it is made,
 // its "origin". This file finds that item, and posts the items of triggers.
 
-// originSample is how many items of a loop are looked at for the origin of its work.
+// originSample bounds how many items the search for an origin looks at, among those that a loop (a client's session) holds.
 const originSample = 16
 
-// OriginOfWork is the origin of the item under which the Txn's command runs. That is the deepest item that the command
-// names. If it names none, it is the shallowest that its loop holds, so that holding an unrelated deep item adds no
-// depth. An agent may also write after it has finished its item, so an item that the command cites counts too.
+// OriginOfWork finds the item for which the Txn's command is sent, and returns it with its depth. If the command names items,
+// that is the deepest of them. Otherwise it is the shallowest item that the command's loop holds, so that holding an unrelated
+// deep item adds no depth. An agent may also write after it has finished its item. So an item that the caller has finished and
+// the command cites is taken instead, if it is deeper.
 func OriginOfWork(x *state.Txn) (origin state.Origin) {
 	c, named := x.Command(), false
 	consider := func(key string) {
@@ -50,8 +51,9 @@ func OriginOfWork(x *state.Txn) (origin state.Origin) {
 	return origin
 }
 
-// wasFinishedByCaller tells whether the command comes from the agent that made the last attempt at an item. The jobs of
-// a worker name their items, so a command without a loop is not one of theirs.
+// wasFinishedByCaller tells whether an item has ended, and the command comes from the agent that made its last attempt. The
+// command must come from the loop of that attempt, or have no loop. Without a loop it does not count if a worker made the
+// attempt, because the commands of a worker's jobs always name their items.
 func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
 	if l.Pending() || len(l.Previous) == 0 || l.Previous[0].Owner != Caller(x) {
 		return false
@@ -63,7 +65,8 @@ func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
 	return own == loop.Id || own == "" && loop.Process.GetWorkerId() == ""
 }
 
-// inheritDepth gives a copy of an item that is being retried the depth of the item under which that happens.
+// inheritDepth is called when the item l is retried. It gives l, which must be a copy, the depth of the item whose job retries
+// it.
 func inheritDepth(x *state.Txn, l *boardpb.Lease) {
 	if !x.AtLevel(state.Level5) || !x.HasTriggers() && l.Lineage == nil {
 		return
@@ -77,7 +80,8 @@ func inheritDepth(x *state.Txn, l *boardpb.Lease) {
 	}
 }
 
-// originOfReview is that of an item which a trigger has posted for the latest result of l, and which the caller has finished.
+// originOfReview returns the origin of the item that has reviewed l, or the zero value. That is an item which a trigger has
+// posted for the latest result of l, and which the caller has finished.
 func originOfReview(x *state.Txn, l *boardpb.Lease) state.Origin {
 	for _, walk := range x.WaitersOf(l) {
 		for key := walk.Next(); key != "" && walk.Link == lineage.Trigger && !x.Budget().Overdrawn(); key = walk.Next() {
@@ -90,8 +94,8 @@ func originOfReview(x *state.Txn, l *boardpb.Lease) state.Origin {
 	return state.Origin{}
 }
 
-// isRemovedSource tells whether a ref that the board lacks may be cited all the same. If the ref has no version and names
-// the key that triggered the caller's item, it first fills in the version that did so.
+// isRemovedSource tells whether the caller may cite ref although the board no longer has that record. It may also change ref:
+// if ref has no version and names the key that triggered the caller's item, it gets the version that fired the trigger.
 func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 	origin := OriginOfWork(x)
 	cause, why := state.ParseRef(origin.Cause)
@@ -102,7 +106,8 @@ func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 	return x.MayCiteRemoved(*ref, origin.Item)
 }
 
-// deletedCause is the version of which an item's input is a copy, if that has been deleted since.
+// deletedCause returns the ref of the version that triggered an item, and of which the item's input is a copy, if that version
+// has since been deleted. Otherwise it returns "".
 func deletedCause(x *state.Txn, origin state.Origin) string {
 	if origin.Cause == "" || !x.AtLevel(state.Level5) {
 		return ""
@@ -113,8 +118,8 @@ func deletedCause(x *state.Txn, origin state.Origin) string {
 	return ""
 }
 
-// PostTriggered posts an item under a key that has no record, for which the caller has made room. With a reason, it
-// parks the item at once.
+// PostTriggered posts a trigger's item. The key must be unused, and the caller must have made room for the input. If parkReason
+// is not empty, the item is parked at once.
 func PostTriggered(x *state.Txn, input *boardpb.Entry, parkReason string) {
 	x.PutEntry(input, false)
 	followPost(x, input.Key, nil, nil)

@@ -26,7 +26,8 @@ func isSchedule(o *boardpb.TriggerAdd) bool {
 	return o.GetSchedule() != nil || o.GetEvent() == scheduleEvent
 }
 
-// checkSchedule leaves the meaning of the expression and the zone to the leader, because nodes may know different zones.
+// checkSchedule checks the form of a trigger that posts items at certain times. It does not parse the cron expression or look
+// up the time zone. Only the leader does that, because the nodes may know different zones and must all decide alike here.
 func checkSchedule(o *boardpb.TriggerAdd) *boardpb.Result {
 	switch s := o.Schedule; {
 	case s.GetCron() == "" && s.GetEveryMs() == 0:

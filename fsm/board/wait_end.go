@@ -12,7 +12,8 @@ import (
 // This file ends waiting requests that were not served: because their time is up, or because their loop, their item or
 // their namespace has gone.
 
-// expireWait ends a wait whose time is up.
+// expireWait ends a wait whose time is up. A wait is for files (w.Files), a lock (w.Lock), any item of a pattern (w.Next), or
+// keys by name (w.Claim).
 func expireWait(x *state.Txn, id string) {
 	number, _ := strconv.ParseUint(id, 10, 64)
 	w := x.Wait(number)
@@ -27,7 +28,9 @@ func expireWait(x *state.Txn, id string) {
 		expireLockWait(x, w)
 		return
 	}
-	if x.Unsettled() { // its item may be among those that are not unblocked yet
+	// The board has not yet worked through all effects of earlier commands, and those may unblock the item that this claim
+	// waits for. So the claim does not time out yet.
+	if x.Unsettled() {
 		return
 	}
 	x.As(command(x, w), func() {
@@ -47,24 +50,25 @@ func expireWait(x *state.Txn, id string) {
 	})
 }
 
-// serveAtDeadline is for a claim that has nothing in its way when its time is up. If a key came free in
-// this advance of time, Serve gives it to whoever waited longest. Otherwise nothing will ever serve the
-// claim: below feature level 3, one whose own loop got the key was left waiting.
+// serveAtDeadline handles a claim by name that has nothing in its way when its time is up. If one of its keys came free in this
+// same advance of time, Serve will give that key to whoever has waited longest. Otherwise nothing else would ever serve the
+// claim, so it is run here. Such a claim can be left over from below feature level 3, where a claim went on waiting after its
+// own loop had got the key.
 func serveAtDeadline(x *state.Txn, w *boardpb.Wait) {
 	if !x.AtLevel(state.Level3) {
 		return
 	}
 	keys := state.ClaimedKeys(w.Claim)
 	for _, key := range keys {
-		endDelay(x, key) // its own deadline may stand behind that of the wait
+		endDelay(x, key) // the key's delay may be over too, with its deadline not yet handled
 	}
 	if !slices.ContainsFunc(keys, func(key string) bool { return x.Lease(key).Status() != x.LeaseBefore(key).Status() }) {
 		attempt(x, w, "")
 	}
 }
 
-// endWaits ends waits that will not be served: of a loop that is over or silent, or with loop ""
-// all of a board that is closed, or was restored.
+// endWaits ends all waits of a loop (a client's session) that has ended or gone silent, and answers them with why. If loop is
+// "", it ends all waits of the board, which has been closed or restored.
 func endWaits(x *state.Txn, loop string, why *boardpb.Result) {
 	for _, w := range x.WaitsOf(loop) {
 		r := &boardpb.Result{Outcome: why.Outcome, Code: why.Code, Field: why.Field, Limit: why.Limit, Loop: why.Loop}
@@ -84,9 +88,9 @@ func explainAwaited(r *boardpb.Result) (message, hint string) {
 		"take other work, or see who deleted it: {history $key}"
 }
 
-// refuseWaitsFor ends the claims that wait for a deleted item, which would otherwise get its key as a
-// plain lock. input is the version that posted it. The holder of a lock may write a value and delete it
-// again: that is no item to those who wait for the lock.
+// refuseWaitsFor ends the claims that wait for an item which is being deleted. They would otherwise get its key as a plain
+// lock. input is the version that posted the item. There is one exception: the holder of a plain lock may write a value and
+// delete it again under the same lease. Those who wait for that lock never saw an item, so they go on waiting.
 func refuseWaitsFor(x *state.Txn, o *boardpb.Delete, input *boardpb.Entry) {
 	if !x.AtLevel(state.Level3) || o.Generation > 0 && input.GetGeneration() == o.Generation {
 		return
@@ -96,7 +100,7 @@ func refuseWaitsFor(x *state.Txn, o *boardpb.Delete, input *boardpb.Entry) {
 	}
 }
 
-// refuseStrandedWaits ends the waits that new settings would not let begin.
+// refuseStrandedWaits runs after a change of the board's settings. It ends the waits that could not begin under the new ones.
 func refuseStrandedWaits(x *state.Txn) {
 	if !x.AtLevel(state.Level3) {
 		return

@@ -13,17 +13,20 @@ import (
 // A claim that finds nothing can wait on the board, for keys by name or for any item of a pattern. To serve a waiting
 // claim is to run it again after a change, and to store its answer unless it must go on waiting.
 
-// ServeChanged answers the claims that wait for keys whose leases this Txn changed, those that wait longest
-// first. It runs after the last operation of a command, in its commit. What GrantsPerCommit leaves is
-// returned: it belongs into commits of its own, with Serve, before anything else runs.
+// ServeChanged answers the claims that wait for keys whose leases this Txn has changed, the oldest claim first. It runs after
+// the last operation of a command, in the same commit. It returns the keys that it has not served, for example because a commit
+// makes at most GrantsPerCommit grants. The caller must pass those to Serve, in further commits, before anything else runs.
 func ServeChanged(x *state.Txn) (rest []string) {
 	if !x.AtLevel(state.Level3) {
 		return serveFreeKeys(x, x.ChangedLeases())
 	}
-	if x.Unsettled() { // all waits get their turn when it has settled
+	// The board has not yet worked through all effects of its commands on other items. All waits are served once it has.
+	if x.Unsettled() {
 		return nil
 	}
 	keys := byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) }))
+	// Queue rules can make the right order of grants depend on this commit or on each grant. The keys then wait for a later
+	// commit.
 	if len(keys) == 0 || DefersServing(x) || x.TakeTurns(keys) {
 		return keys
 	}
@@ -42,7 +45,8 @@ func Serve(x *state.Txn, keys []string) (rest []string) {
 	return s.keys
 }
 
-// mayEndAWait leaves out the changes that no waiting claim cares about, such as a renewal.
+// mayEndAWait tells whether a waiting claim may care that the lease of a key has changed to l. None cares about a renewal, for
+// example.
 func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
@@ -55,7 +59,7 @@ func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	return x.AwaitedByName(key)
 }
 
-// server gives each waiting claim the answer that a new claim would get, once that is not to wait.
+// server gives each waiting claim the answer that a new claim would get, unless a new claim would have to wait too.
 type server struct {
 	x        *state.Txn
 	patterns state.PatternWaits
@@ -63,7 +67,8 @@ type server struct {
 	grants   int
 }
 
-// serve goes through the waits for one key. It returns false if the commit is full first.
+// serve goes through the claims that wait for one key, by name or by pattern, the oldest first. It returns false if the commit
+// reaches its limit of grants before that is done.
 func (s *server) serve(key string) (finished bool) {
 	x, named := s.x, s.x.WaitsNaming(key)
 	for {
@@ -72,13 +77,16 @@ func (s *server) serve(key string) (finished bool) {
 			return true
 		}
 		l := x.Lease(key)
+		// An item has an audience if only some may claim it, such as its assignee. Then only their waits count.
 		if leaseinfo.Audience(l) != "" && !planted.Bug("M50") {
 			w = s.patterns.First(key, leaseinfo.Audience(l))
 		}
+		// If not even that audience may claim the item now, a wait by pattern can get it only in order to store work that is
+		// already finished, which a spent budget does not prevent.
 		if anyClaimant, _ := leaseinfo.CutDiskLimits(leaseinfo.Audience(l)); !x.Claimable(l, anyClaimant) {
 			w = waitToFinish(x, l)
 		}
-		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.
+		// A waiting claim by name is skipped if it has ended meanwhile, or if the key's holder blocks it.
 		for len(named) > 0 && (keepsOut(l, named[0]) || x.Wait(named[0].Number) == nil) {
 			named = named[1:]
 		}
@@ -90,7 +98,9 @@ func (s *server) serve(key string) (finished bool) {
 		}
 		if attempt(x, w, key) {
 			s.grants++
-			s.keys = append(s.keys, state.ClaimedKeys(w.Claim)...) // their new holder's loop may wait for them too
+			// Serve the granted keys again, because other claims from the new holder's loop (its session) may wait for them
+			// too.
+			s.keys = append(s.keys, state.ClaimedKeys(w.Claim)...)
 		}
 	}
 }
@@ -105,14 +115,15 @@ func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
 	return !takesOver
 }
 
-// attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If
-// what is in its way may still go, it waits on.
+// attempt runs a waiting claim again now that a key has changed, and tells whether the claim was granted. If the obstacle that
+// it meets may go away by itself (see passes), the claim goes on waiting. Otherwise it gets its answer.
 func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
 	c := command(x, w)
 	credential, r := credentialOfWait(x, w)
 	c.Actor.Credential = credential // its scope decides what the grant shows
 	x.As(c, func() {
 		switch {
+		// The credential with which the claim began to wait is no longer accepted.
 		case r != nil:
 		case w.Next != nil && passesBudget(x, w, x.Lease(key)):
 			r = grantToFinish(x, w.Next, key)
@@ -147,7 +158,9 @@ func claimAllOrNone(x *state.Txn, o *boardpb.Claim) *boardpb.Result {
 			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Key: key, Got: state.MaxLeases, Limit: state.MaxLeases}
 		}
 	}
-	for made := 0; ; { // making room may drop the record of another one of the keys
+	// Make room for the keys that have no lease record yet. That may drop the record of another of the keys, so repeat it until
+	// their number stays the same.
+	for made := 0; ; {
 		unrecorded := slices.DeleteFunc(slices.Clone(o.Keys), func(key string) bool { return x.Lease(key) != nil })
 		if len(unrecorded) == made {
 			return claimNow(x, o)

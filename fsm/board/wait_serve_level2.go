@@ -18,6 +18,8 @@ func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 		keys = byUrgency(changed)
 	}
 	var patterns []state.Pattern
+	// patternsOf is the value that grants had when patterns was computed. A grant ends a wait, so patterns is then computed
+	// again.
 	many, patternsOf := len(keys) > manyKeys, -1
 	grants := 0
 	for i, key := range keys {

@@ -37,6 +37,7 @@ func whyAttempts(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
+// hasOutput tells whether the board has the output of an attempt. Attempts that ran in one job share the log of one of them.
 func hasOutput(b *state.Board, key string, generation uint64) bool {
 	log := b.AttemptLog(key, generation)
 	if log.GetSharesKey() != "" {

@@ -30,6 +30,8 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	for _, entry := range unmetAfter(b, l, whyWaiting) {
 		rows = append(rows, whyAfter(b, entry))
 	}
+	// The item may also wait for items that a trigger will post. feeder is then the key of an item whose completion will fire
+	// the trigger, or a pattern if the trigger has fired and still has to post. A key is shown only if the reader may see it.
 	if feeder := l.Lineage.GetFeeder(); strings.Contains(feeder, "*") {
 		rows = append(rows, WhyRow{What: "after", About: "a trigger has yet to post items of " + feeder + ", and waits for room on the board", Wording: hint.New("{trigger-list}")})
 	} else if feeder != "" && b.Scope().Reaches(feeder) {
@@ -43,8 +45,8 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	return rows
 }
 
-// unmetAfter lists up to limit entries of after that keep an item waiting. A listing asks this for each of its
-// rows, so it names a pattern without a look at its items.
+// unmetAfter lists up to limit entries of l.After that keep the item waiting. A listing calls it for each of its rows, so it
+// must be cheap: it includes every pattern without looking at the items that match.
 func unmetAfter(from leaseSource, l *boardpb.Lease, limit int) (entries []string) {
 	for _, entry := range l.GetAfter() {
 		if !l.Awaiting || len(entries) >= limit {
@@ -107,7 +109,8 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 		Wording: hint.New("{queue-finish $pattern}", entry)}
 }
 
-// bringBack names the command for a parked item. Its poster may retry it, which takes no role.
+// bringBack suggests the command that puts a parked item back into the queue. It prefers retry to unpark, because the item's
+// poster may retry it without having any role.
 func bringBack(b *state.Board, l *boardpb.Lease) *boardpb.Wording {
 	if l.Posted && b.AtLevel(state.Level3) {
 		return hint.New("{retry $key}", l.Key)
@@ -122,7 +125,7 @@ func whyCancelled(l *boardpb.Lease) WhyRow {
 	return WhyRow{What: "cancelled", Who: by, Since: l.EndedWallMs, About: "it will not run" + quoted(said), Wording: hint.New("{retry-cancelled $key}", l.Key)}
 }
 
-// whySteered says who may claim an item and when, and why it came back.
+// whySteered says who may claim an item and when, which time limit and trigger it has, and why it was retried. l may be nil.
 func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.GetQuestion() && l.State != done {
 		rows = append(rows, WhyRow{What: "question", Who: l.Assignee, About: "it is for a person, so no worker takes it"})
@@ -146,6 +149,7 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.GetTimeLimitMs() > 0 {
 		rows = append(rows, WhyRow{What: "limit", EndsIn: max(1, state.TimeLimitEnd(l)-b.T()), About: "this attempt fails after " + span(l.TimeLimitMs)})
 	}
+	// The input of a triggered item first cites the record that fired the trigger.
 	if e := inputOf(b, l); e.GetTriggered() {
 		cause := strings.TrimPrefix(e.Cites[0], "kv:")
 		rows = append(rows, WhyRow{What: "triggered", Who: e.Author, Since: e.WallMs, About: fmt.Sprintf("by %s, at depth %d%s", cause, e.Depth, quoted(e.Chain))})

@@ -28,8 +28,8 @@ func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 	return rows
 }
 
-// whyDoubtfulInput names the source that gave the item a result with a warning. It points to the first item of that
-// source which still has one.
+// whyDoubtfulInput names the source from which the item got a result that carried a warning. A source may be a pattern, so the
+// hint points to the first of its items whose result still carries a warning.
 func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 	name := lineage.Gaps(l).GetDoubtfulSource()
 	if name == "" {
@@ -50,10 +50,13 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 	return []WhyRow{row}
 }
 
-// whyOutdated names the first few sources whose results no longer stand.
+// whyOutdated names the first few sources whose results the item has used, and which have since been sent back or become
+// outdated.
 func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	hasBegun, named := b.AtLevel(state.Level4) && (l.State == done || l.State == held), map[string]bool{}
+	// marked is the source that the board has recorded as making this item outdated, or "".
 	marked := lineage.Gaps(l).GetOutdatedBy()
+	// add makes a row for the item used if its result was sent back, or is outdated itself. It tells whether more rows fit.
 	add := func(used *boardpb.Lease, sentBack bool) bool {
 		isOutdatedItself := marked != "" && used.State == done && lineage.OutdatedBy(used) != ""
 		mayAdd := len(rows) < whyWaiting && !named[used.Key]
@@ -68,6 +71,8 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return len(rows) < whyWaiting
 	}
 	for source := range lineage.Sources(l) {
+		// If the item has begun, check each item that it needs or comes after. Otherwise, and for the item that triggered it,
+		// only the recorded source counts.
 		if source.Link != lineage.Trigger && hasBegun {
 			b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
 				return add(used, used.Generation > 0 && attempts.Outdates(used, l, false, source.Link == lineage.After))
@@ -76,7 +81,7 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			add(cause, cause.State != done || !source.Includes(l, cause))
 		}
 	}
-	if len(rows) == 0 && marked != "" { // that source has been removed
+	if len(rows) == 0 && marked != "" { // the recorded source has been removed from the board
 		rows = append(rows, WhyRow{What: "outdated", About: marktext.Outdated(marked)})
 	}
 	return rows

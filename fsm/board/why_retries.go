@@ -10,6 +10,7 @@ import (
 )
 
 // whyRetries makes the rows of `raftboard why` that say what the failures and crashes of a waiting item mean for its next
+// attempts. A slot is one of the places in which a worker runs jobs side by side. The pauses are the delays between the item's
 // attempts.
 func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 	r := l.GetRetries()
@@ -33,7 +34,8 @@ func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
-// whyNotRetried says why a worker with retry_for_ms does not take an item. The row is empty if any of its slots would.
+// whyNotRetried says why the worker w does not take an item. It is for a worker that retries failed items for a set time
+// (retry_for_ms). The row is empty if any of the worker's slots would take the item.
 func whyNotRetried(b attempts.Board, w *boardpb.Loop, l *boardpb.Lease, h attempts.Health) WhyRow {
 	for slot := range retryfor.Slots(w) {
 		if !retryfor.SlotOf(b, w, slot).HoldsBack(l.Key) {

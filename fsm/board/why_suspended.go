@@ -13,9 +13,9 @@ import (
 	"raftboard/internal/fsm/question"
 )
 
-// These rows of `raftboard why` concern jobs that wait for other items (see suspend.go). A wait that is over keeps its
-// answer for later runs of the job. If results were missing, retrying or answering those items "mends" the wait, and a
-// retry of the job may then wait again.
+// These rows of `raftboard why` concern jobs that wait for other items (see suspend.go). A wait that is over keeps its answer
+// for later runs of the job. That answer may lack some results, because items have failed or were late. Retrying or answering
+// those items "mends" the wait. If the job is retried as well, it may then wait for them again.
 
 // whySuspended says what the job of an item waits for.
 func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
@@ -49,15 +49,19 @@ func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + l.Status().Word(), Wording: hint.New("{why $key}", a.Item)}
 }
 
-// whyAnswers names the items that a job needs back before a retry can help it, and those whose old results it keeps.
+// whyAnswers looks at the earlier waits of a job. It names the items that must be retried or finished before a retry of the job
+// can help. It also names the items whose results were sent back, while a wait still keeps those results.
 func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		if w.Name == l.Wait {
 			return true
 		}
+		// keepsAnswer says that a retry of the job alone would get the same answer from this wait. mayWaitAnew says that the
+		// job is parked, and that retries can make the wait begin again. needsMending says that the missing items must be
+		// mended for that.
 		keepsAnswer := leaseinfo.KeepsAnswer(w)
 		mayWaitAnew := (!keepsAnswer || leaseinfo.MayBeginAnew(w)) && l.State == parked
-		needsMending := mayWaitAnew && keepsAnswer && !w.Mended // a retry of the job alone would give it the same answer
+		needsMending := mayWaitAnew && keepsAnswer && !w.Mended
 		advice := ", so retry that first"
 		if keepsAnswer {
 			advice = ", and the job has gone on without it; to wait for it anew, retry that first"
@@ -66,6 +70,7 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			item := b.Lease(a.Item)
 			wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
 			switch {
+			// The item is gone, or the reader may not see it.
 			case item == nil || !b.Scope().Reaches(a.Item):
 			case keepsAnswer && wasSentBack:
 				rows = append(rows, whyOldResult(l, a))
@@ -84,8 +89,10 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
-// whyKept says what a job that is parked, or has just been retried, keeps of its failed waits.
+// whyKept is for a job that is parked or has just been retried. It says what the job's next run keeps from waits that ended
+// with results missing: their answers, and the steps and children that the job made after them.
 func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	// The record without a name is about the job as a whole.
 	job := b.JobWait(l.Key, "")
 	if job == nil || l.State == held || l.Cancelled {
 		return nil
@@ -94,11 +101,16 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		hasGoneOn := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
 		switch {
+		// Nothing to say: the job has not gone on from this wait with results missing, or it is neither parked nor just
+		// retried.
 		case !hasGoneOn, l.State != parked && !w.JobRetried:
+		// The wait will begin again. If the job has gone on from it before, the job's work up to its newest step or child
+		// stays.
 		case w.Mended && leaseinfo.MayBeginAnew(w):
 			if w.GoneOnAt > 0 {
 				keptWork = job.NewestWork
 			}
+		// The wait will give the same answer again. Only the first such wait gets a row.
 		case len(rows) == 0:
 			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
 			row := WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh}
@@ -114,7 +126,8 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		about := "its next run keeps " + marktext.KeptWork(keptWork) + "; if they depend on that wait, start it afresh"
 		rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
 	}
-	if len(rows) == 0 && l.State == parked { // only the worker's reason says whether a plain retry can help
+	// The board cannot tell whether a plain retry will help. Only the reason that the worker gave for the failure says so.
+	if len(rows) == 0 && l.State == parked {
 		rows = append(rows, WhyRow{What: "afresh", About: "a retry keeps its steps and children; if its reason asks for a fresh start, forget them", Wording: afresh})
 	}
 	return rows
@@ -122,13 +135,13 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 
 func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
 	row := WhyRow{What: "outdated", About: fmt.Sprintf("its wait %q keeps a result of %s that was sent back", a.Name, a.Item)}
-	if l.State != held && !l.Cancelled { // the command would be refused
+	if l.State != held && !l.Cancelled { // otherwise the suggested command would be refused
 		row.Wording = hint.New("{retry-afresh $key}", l.Key)
 	}
 	return row
 }
 
-// whyFamily leads from an item to its children, and to the jobs that have it as a child or in a wait.
+// whyFamily makes the rows about an item's children, and about the jobs that have the item as a child or wait for it.
 func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	children, unfinished, failed := 0, 0, 0
 	b.AwaitedItems(l.Key, "", "", func(mark *boardpb.Awaited) bool {
@@ -166,10 +179,11 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
-// awaitedScan bounds stillAwaited, which a listing asks for each of its rows.
+// awaitedScan bounds how many items stillAwaited looks at, because a listing calls it for each of its rows.
 const awaitedScan = 1000
 
-// stillAwaited lists up to limit items that a suspended job waits for. If it finds none in time, it lists the wait's patterns.
+// stillAwaited lists up to limit items that a suspended job waits for. If it finds none among the first awaitedScan, it lists
+// the wait's patterns instead, but only for a reader who may see all keys.
 func stillAwaited(b *state.Board, l *boardpb.Lease, limit int) (keys []string) {
 	if l.GetWait() == "" || limit == 0 {
 		return nil

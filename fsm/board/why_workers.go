@@ -26,7 +26,9 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return nil
 	}
 	crew := attempts.Crew{Board: b}
+	// No running worker takes items with this key, or none has a disk that can hold the item's files.
 	unserved := !crew.Serves(l.Key) || strandedTest(b)(l)
+	// Do not report that if a claim waits for the item, or if somebody who is not a known worker may take it next.
 	if unserved && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
 		if leaseinfo.IsAssignedChild(l) {
 			return []WhyRow{{What: "unserved", About: "no worker of that name serves it, which is fine if a person is to answer"}}
@@ -41,7 +43,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !leaseinfo.IsWorkFor(l, w.Principal) {
 			return
 		}
-		if !leaseinfo.FitsDisk(l, b.FailureStreak(w)) { // whyDisk says that once for all of them
+		if !leaseinfo.FitsDisk(l, b.FailureStreak(w)) { // whyDisk makes one row for all workers whose disks do not suit
 			return
 		}
 		if row := whyNotTaken(&crew, w, l); row.What != "" {
@@ -52,8 +54,14 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
+// whyNotTaken says why the worker w does not take the ready item l. The row is empty if there is nothing to report. A slot is
+// one of the places in which a worker runs jobs side by side. A ride-out is the time for which a worker treats its failures as
+// an outage.
 func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow {
-	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); { // only a claim knows the limit on attempts, so assume the last
+	// WaitOf asks whether this would be the item's last attempt. Only a claim knows the limit on attempts, so assume that it
+	// would.
+	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); {
+	// A worker that is shutting down gets no row.
 	case h.Draining:
 	case h.RestsMs > 0:
 		return WhyRow{What: "resting", EndsIn: h.RestsMs, About: "rests, as one of its jobs has asked"}

@@ -9,7 +9,7 @@ import (
 )
 
 // constant: the operation add_counts, with which a running job adds to its counts, such as the tokens it has used.
-// Like a report, it needs no loop, takes no rev and leaves no event.
+// Like the operation report, it needs no loop (session), takes no rev (commit number) and leaves no event.
 var addCountsOp = keyOp(operation[*boardpb.AddCounts]{level: state.Level6, role: writers, surface: leaseSurface, check: checkAddCounts, apply: addToAttempt})
 
 func checkAddCounts(o *boardpb.AddCounts) *boardpb.Result {

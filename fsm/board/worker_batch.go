@@ -14,8 +14,8 @@ import (
 // a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
 // its item is to be handed to one job together with the items claimed before it.
 
-// constant: the operation work_batch. Its descriptor decides what concerns all steps. Package fsm then runs them,
-// because each takes a rev of its own.
+// constant: the operation work_batch. Its descriptor only checks what concerns the batch as a whole. Package fsm then runs the
+// steps, because each takes a rev of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel6: func(o *boardpb.WorkBatch) bool {
@@ -56,7 +56,7 @@ type Steps struct {
 	release   boardpb.Command_Release
 	claimNext boardpb.Command_ClaimNext
 
-	joins   bool // of the current step
+	joins   bool // the current step is a claim that joins
 	summary boardpb.Kept
 
 	stepsSoFar
@@ -65,13 +65,13 @@ type Steps struct {
 
 // stepsSoFar is what the steps of a batch leave to the later ones.
 type stepsSoFar struct {
-	metRetry              bool   // a claim has found an item past its first attempt
+	metRetry              bool   // a claim has found an item that has been attempted before
 	newestKey, newestLoop string // of the last item that a claim_next was granted
 
 	granted int                     // bytes of the items in the answer
-	told    map[toldEnding]struct{} // endings in the answer
-	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
-	kept    []byte                  // the summaries of the steps, for the remembered answer
+	told    map[toldEnding]struct{} // the lost leases that the steps' answers have reported
+	ownTold []*boardpb.Ended        // lost leases that the answer to the whole batch must report
+	kept    []byte                  // the summaries of the steps, which are stored to answer a retry of the batch
 }
 
 // Mark notes the point to which Rewind goes back. The steps in between must not report lost leases, which Rewind cannot
@@ -96,7 +96,8 @@ func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 	c, one := s.batch, &s.one
 	one.Board, one.Actor, one.IdempotencyKey, one.CallId = c.Board, c.Actor, c.IdempotencyKey, c.CallId
 	one.Loop, one.Seq, one.Floor = cmp.Or(step.GetLoop(), c.Loop), 0, 0
-	if one.Loop == c.Loop { // a seq means nothing in another loop
+	// Seq and Floor number the requests of one loop (a client's session), so they mean nothing for a step of another loop.
+	if one.Loop == c.Loop {
 		one.Seq, one.Floor = c.Seq, c.Floor
 	}
 	s.joins, one.TakesAttachments = step.GetJoins(), c.TakesAttachments
@@ -120,7 +121,7 @@ func StepAlone(c *boardpb.Command, step *boardpb.WorkStep) *boardpb.Command {
 	return (&Steps{batch: c}).Command(step)
 }
 
-// CheckStep is Check for a step as a command. It leaves out the envelope, which the step shares with its batch.
+// CheckStep is Check for a step that was turned into a command. It skips the fields that the step shares with its batch.
 func CheckStep(c *boardpb.Command) *boardpb.Result {
 	switch next := c.GetClaimNext(); {
 	case c.Op == nil:
@@ -155,8 +156,8 @@ func LiveLoop(x *state.Txn) *boardpb.Result {
 	return cmp.Or(ownLoop(x, c), &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: c.Loop})
 }
 
-// Run applies the current step. An item that is past its first attempt must run alone, so Run takes back a grant that
-// would put it together with others.
+// Run applies the current step. An item that has been attempted before must run alone, in a job of its own. So once a claim has
+// found such an item, no claim may join. If a claim that joins finds one itself, Run takes that grant back.
 func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 	o := s.one.GetClaimNext()
 	if o == nil {
@@ -176,7 +177,8 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
 	with := ""
 	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
-		if with = s.newestKey; s.newestLoop != s.one.Loop { // the batch began with a claim that waited
+		// If this batch has granted nothing to the loop yet, the job's first item came from a separate claim that waited.
+		if with = s.newestKey; s.newestLoop != s.one.Loop {
 			with = newestItem(x, s.one.Loop)
 		}
 	}
@@ -199,7 +201,8 @@ func newestItem(x *state.Txn, loop string) (newest string) {
 	return newest
 }
 
-// grantsRetry counts attempts as the clients do, so that both agree on which items run alone.
+// grantsRetry tells whether r grants an item that has been attempted before. It counts attempts as the clients do, so that both
+// agree on which items run alone.
 func grantsRetry(r *boardpb.Result) bool {
 	return r.Outcome == boardpb.Outcome_OUTCOME_OK && cmp.Or(r.Attempt, boardpb.AttemptByHistory(r.Previous, r.Attempts)) > 1
 }
@@ -232,13 +235,16 @@ func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 	c := &s.one
 	l, own := x.Loop(c.Loop), c.Loop == s.batch.Loop
 	isUpToDate := l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0
+	// As a shortcut, return early if the loop was already touched at this board time and has nothing new to record or report.
 	if isUpToDate && l.Floor >= c.Floor {
 		if hasEndingsToTell := !own && len(l.Untold) > 0; !hasEndingsToTell {
 			return // Touch would change nothing
 		}
 	}
 	if Touch(x, r); own {
-		if c.Seq == 0 && c.IdempotencyKey == "" { // without an identity, the batch's own Touch is not told them again
+		// If the batch has neither a sequence number nor an idempotency key, Touch reports each lost lease only once. The later
+		// Touch for the whole batch would then miss these, so save them for its answer.
+		if c.Seq == 0 && c.IdempotencyKey == "" {
 			s.ownTold = append(s.ownTold, r.Ended...)
 		}
 		r.Ended = nil
@@ -287,13 +293,15 @@ func itemBytes(r *boardpb.Result) int {
 	return n
 }
 
-// Remember keeps the answers of all steps under the batch's identity, and ends the batch. r is its own answer.
+// Remember stores the answers of all steps, so that a retry of the batch gets them again, and ends the batch. r is the answer
+// to the batch as a whole.
 func (s *Steps) Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	if !planted.Bug("M60") {
 		remember(x, r, hash, s.kept)
 	}
 	r.Ended = append(r.Ended, s.ownTold...)
-	*s = Steps{stepsSoFar: stepsSoFar{kept: s.kept}, summary: boardpb.Kept{Numbers: s.summary.Numbers}} // the log entry may go
+	// Keep only the buffers, so that s no longer holds on to the memory of the log entry.
+	*s = Steps{stepsSoFar: stepsSoFar{kept: s.kept}, summary: boardpb.Kept{Numbers: s.summary.Numbers}}
 }
 
 // recallSteps rebuilds the answer to each step.
@@ -328,6 +336,7 @@ func (s *Steps) recall(x *state.Txn, k *boardpb.Kept) *boardpb.Result {
 	case k.Flags&keptNotRun == 0:
 		r = recall(x, k)
 		s.Touch(x, r)
+	// The step did not run. Unless the credential's scope was the reason, its loop was, so the refusal names that loop.
 	case k.Field != fieldScope:
 		r.Loop = s.one.Loop
 	}

@@ -8,9 +8,9 @@ import (
 // A completion can bring the claim for the worker's next item with it (Complete.Next), which saves a round trip and a
 // commit for each item.
 
-// ClaimAfterComplete runs the claim that an accepted completion brings with it, and adds its answer to r.
-// It comes after Serve, so claims that wait keep their turn; unserved says that Serve left some for a
-// later commit. A claim that is refused stages nothing, so the completion stands.
+// ClaimAfterComplete runs the claim that an accepted completion brings with it, and adds its answer to r. It runs after Serve
+// has answered the waiting claims, so that those keep their turn. unserved says that Serve has left some of them for a later
+// commit, and this claim then gets no item. A refused claim changes nothing, so the completion stands.
 func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, unserved bool) {
 	p, next := admitNext(x, o.Next)
 	if next == nil {
@@ -22,8 +22,8 @@ func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, un
 	r.Results = x.NewResultList(Explain(next))
 }
 
-// admitNext checks the form and the scope of the claim. Check and MayAct leave that out, because they
-// would refuse the completion too.
+// admitNext checks the form of the claim, and that the caller's credential covers its pattern. The usual checks of a command
+// (Check and MayAct) skip the claim, because a refusal there would refuse the completion too.
 func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Result) {
 	p, why := x.ClaimPattern(o.Pattern)
 	switch {
@@ -36,19 +36,22 @@ func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Resu
 		Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{o.Pattern}}))
 }
 
-// grantNext is nextNow in a commit that has already changed items. The queues and their counts do not
-// show those changes yet, so its timeout has no counts.
+// grantNext grants the next item of a pattern. It does the work of nextNow in a commit that has already changed items. The
+// queues and their counts do not show those changes yet, so the answer "timeout" (no item) carries no counts here.
 func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool) *boardpb.Result {
 	spaces, r := claimedSpaces(x, p)
 	if r != nil {
 		return r
 	}
+	// An item whose finished work only has to be stored may be granted even though its queue's budget is spent.
 	if key := x.FirstPastBudget(p, claimant(x)); key != "" && !unserved {
 		return grantToFinish(x, o.Next, key)
 	}
 	first := ""
-	x.AsIfFull(wantedRules(x), func() { // the room that the completion has made goes to a waiting claim
-		first = x.FirstClaimableWithStaged(p, spaces, claimant(x)) // the completion may have unblocked it
+	// The completion may have made room under a queue's limit. If a waiting claim can use that room, search as if there were
+	// none.
+	x.AsIfFull(wantedRules(x), func() {
+		first = x.FirstClaimableWithStaged(p, spaces, claimant(x)) // includes the items that the completion has unblocked
 	})
 	if first != "" && !unserved {
 		// A waiting claim of several keys may just have taken the head of the queue.
@@ -59,7 +62,8 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Next.Pattern}
 }
 
-// keepNext stores the answer to the claim in those fields of k that an accepted completion leaves empty.
+// keepNext stores the answer to the claim in k, the record from which a retry of the completion is answered. It uses the fields
+// that an accepted completion leaves empty.
 func keepNext(k *boardpb.Kept, next *boardpb.Result) {
 	k.Key, k.Field, k.ExpiresTMs = next.Key, next.Field, next.ExpiresTMs
 	k.Got, k.Number = max(next.Got, uint64(next.DurationMs)), next.Limit
@@ -84,6 +88,7 @@ func recallComplete(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	}
 	recallNamespace(x, next)
 	next.Rev, next.Replayed = k.Rev, true
+	// These fields of r were filled from k, where they belong to the claim. Reset them to what the completion answered.
 	r.Key, r.Field, r.Got, r.Limit, r.ExpiresTMs, r.ExpiresInMs = o.Key, "", 0, 0, 0, 0
 	if k.Flags&keptOffered != 0 {
 		r.Field = boardpb.FieldOffered

@@ -12,7 +12,7 @@ import (
 
 // A worker gives back an item whose file names its disk cannot hold, such as two that differ only in case. Delaying the
 // item would not help: the delay hides it from suitable workers too, and when it ends, the unsuitable worker is idle and
-// asks first. So the item and the worker both remember the limit of the disk, and the queues keep them apart.
+// asks first. So both the item and the worker record the disk's limit, and that worker is not offered the item again.
 
 func namesDiskLimit(o *boardpb.Release) bool {
 	return o.GetDiskLimit() != boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED
@@ -30,9 +30,12 @@ func checkDiskLimit(o *boardpb.Release) *boardpb.Result {
 
 // leaveToOtherDisks gives back an item whose files the holder's disk cannot hold.
 func leaveToOtherDisks(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Result {
+	// If the holder is not a worker, there is nowhere to record its limit, so the item is only postponed.
 	if !attempts.NoteDiskLimit(x, x.Loop(l.Loop), o.DiskLimit) {
 		r := postpone(x, l, o)
-		r.RetryAfterMs = 0 // a repeated answer could not tell whether the delay has applied
+		// Report no delay. The answer to a retry of this command must be the same, and it could not tell whether a delay had
+		// applied.
+		r.RetryAfterMs = 0
 		return r
 	}
 	if l.Attempts > 0 {
@@ -52,7 +55,8 @@ func whyDisk(l *boardpb.Lease) []WhyRow {
 	return []WhyRow{{What: "disk", About: "it is left to workers with " + leaseinfo.NeededDisk(l) + ", as on Linux"}}
 }
 
-// strandedTest returns a function that tells a ready item whose files no running worker can hold.
+// strandedTest returns a function that tells whether an item is stranded: it is ready, but no running worker has a disk that
+// can hold its files.
 func strandedTest(b *state.Board) func(*boardpb.Lease) bool {
 	crew := attempts.Crew{Board: b}
 	var withoutFiles map[string]bool
@@ -70,7 +74,7 @@ func strandedTest(b *state.Board) func(*boardpb.Lease) bool {
 	}
 }
 
-// workersWithoutFiles finds those that take no attachments. Only a waiting claim shows that.
+// workersWithoutFiles finds the workers that do not support attachments. The board can tell that only from a waiting claim.
 func workersWithoutFiles(b *state.Board) map[string]bool {
 	workers := map[string]bool{}
 	b.Waits(func(w *boardpb.Wait) bool {
@@ -82,9 +86,9 @@ func workersWithoutFiles(b *state.Board) map[string]bool {
 	return workers
 }
 
-// Stranded counts the ready items of a valid pattern whose files no running worker can hold, and the items that wait
-// for such an item. It leaves out what Progress counts as stuck or for others, and returns one of the ready items.
-// It reads only the items with disk limits, and the blocked ones if any of those is stranded.
+// Stranded counts the stranded items of a valid pattern, and the items that wait for a stranded item. It leaves out what
+// Progress counts as Stuck or ForOthers. example is one of the stranded items. The count reads only the items with disk limits.
+// If any of them is stranded, it also reads the blocked items.
 func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boardpb.Lease) {
 	if !b.HasAttachments() {
 		return 0, nil

@@ -9,8 +9,8 @@ import (
 	"raftboard/internal/fsm/counts"
 )
 
-// constant: the operation report, with which a worker sends the output, progress and counts of its jobs. It lacks the
-// flag says, because a node shows the hooks each attempt separately.
+// constant: the operation report, with which a worker sends the output, progress and counts of its jobs. It lacks the flag
+// `says`, which would show the whole message to the operator's hooks, because a node shows them each attempt separately.
 var reportOp = newOp(operation[*boardpb.Report]{level: state.Level4, role: writers, surface: leaseSurface, reach: noKeys[*boardpb.Report],
 	usesLevel6: counts.AnyRising, check: checkReport, apply: report})
 
@@ -51,7 +51,8 @@ func checkAttemptReport(o *boardpb.AttemptReport) *boardpb.Result {
 	return nil
 }
 
-// report judges each attempt by itself, because a worker sends those of all its slots together.
+// report stores or refuses each attempt's report separately, because a worker sends the reports of all its running jobs
+// together. The answer lists only the refusals.
 func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 	if !x.Settings().GetKeepLogs() {
@@ -76,14 +77,17 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy) {
 	e := attempts.Ending{Cause: cause}
 	switch cause {
-	case boardpb.EndedBy_ENDED_BY_FAILED: // a job that parks its item early blames the item
+	case boardpb.EndedBy_ENDED_BY_FAILED:
 		e.KeepsOutput = x.Command().GetFail().GetKeepsOutput()
+		// A job that parks its item before the attempts are used up blames the item, so that failure does not count against the
+		// worker.
 		e.Failed = to != parked || exhausted(x, l, cause)
 		e.RetryAfterMs = x.Command().GetFail().GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_RELEASED:
 		o := x.Command().GetRelease()
 		e.KeepsOutput, e.PausesWorker, e.RetryAfterMs = o.GetKeepsOutput(), o.GetPauseWorkerMs() > 0, o.GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT, boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
+		// The worker is not at fault if the item was granted to its waiting claim and it never confirmed the grant.
 		e.Failed = !isUnconfirmed(l)
 	}
 	attempts.End(x, l, e)

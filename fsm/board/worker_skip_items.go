@@ -6,9 +6,9 @@ import (
 	"raftboard/internal/fsm/attempts"
 )
 
-// grantOrPassOver answers a claim_next for which key is the first ready item. A worker gets that item unless it backs off
-// after failures, or must leave the item to others. It may then get a later item from spaces. A caller whose commit has
-// already changed items passes no spaces, because the queues do not show those changes yet.
+// grantOrPassOver answers a claim_next, for which key is the first ready item. A worker gets that item unless it is backing off
+// after failures, or must leave the item to others. It may then get a later item from the namespaces in spaces. If the commit
+// has already changed items, spaces must be nil, because the queues do not show those changes yet.
 func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pattern, spaces []*state.Space) *boardpb.Result {
 	first := x.Lease(key)
 	hasHistory := x.HasAttemptRecords() || first.GetRetries() != nil
@@ -16,7 +16,8 @@ func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pat
 		return grant(x, x.Space(key), key, first, o.DurationMs)
 	}
 	c := attempts.Choose(x, attempts.Claim{Op: o, First: key, Pattern: p, Spaces: spaces, Claimant: claimant(x)})
-	if c.Key == "" { // the pause goes into Got, which a remembered answer keeps
+	// The worker gets no item. Got carries how long it should pause, because the board stores Got to answer a retry.
+	if c.Key == "" {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Pattern, Field: c.Why, Got: uint64(c.PauseMs)}
 	}
 	r := grant(x, x.Space(c.Key), c.Key, x.Lease(c.Key), o.DurationMs)
@@ -26,6 +27,7 @@ func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pat
 	return r
 }
 
+// explainPassedOver words such an answer. A slot is one of the places in which a worker runs jobs side by side.
 func explainPassedOver(r *boardpb.Result) {
 	r.RetryAfterMs = int64(r.Got)
 	r.Message, r.Hint = "the ready items of "+r.Key+" wait for a worker that has not failed them", "claim again in "+span(r.RetryAfterMs)

@@ -61,7 +61,7 @@ func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 
 func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
-		if !planted.Bug("M67") || x.Lease(o.Key).GetState() != held { // the bug: an earlier holder stores steps too
+		if !planted.Bug("M67") || x.Lease(o.Key).GetState() != held { // tests can plant this bug: a former holder may store steps
 			return r
 		}
 	}
@@ -83,8 +83,8 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
 }
 
-// noteRepeatedStep marks the item of a job that has used a step's name twice. A full board takes the mark too,
-// because it takes the result.
+// noteRepeatedStep records in an item that its job has used one name for two steps, so that the result carries a warning. It
+// does not check for room: a full board still accepts the result, so it must accept the warning too.
 func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, repeated string, steps []*boardpb.StepValue) {
 	name := cmp.Or(l.RepeatedStep, repeated)
 	if name == "" || !x.AtLevel(state.Level6) {
@@ -108,8 +108,8 @@ func whyDoubtfulResult(l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
-// CheckStepsRead refuses what storing these steps would be refused for, so that a job does not run them in vain.
-// Without a generation, the item need not be held.
+// CheckStepsRead checks a read of saved steps. It gives the refusals that storing those steps would get, so that a job does not
+// run them in vain. If generation is 0, the item need not be held.
 func CheckStepsRead(b *state.Board, key string, generation uint64, names []string) *boardpb.Result {
 	if !b.AtLevel(state.Level5) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key, Hint: "upgrade all nodes, and let the level rise",
@@ -126,6 +126,7 @@ func CheckStepsRead(b *state.Board, key string, generation uint64, names []strin
 	l := b.Lease(key)
 	isKnownItem := l.GetPosted() || len(l.GetPrevious()) > 0 || l.GetState() == held
 	if generation == 0 && !isKnownItem {
+		// Refuse the read as Get would, for example because the key does not exist.
 		_, _, _, _, r := Get(b, key)
 		return r
 	}
