@@ -10,10 +10,11 @@ import (
 // A loop (an agent's session) may overwrite a shared file only if it has seen the current version. This file deals with
 // views that show only a part of a file, and with writes that name the version they expect.
 
-// lineNumberBytes is what the number before a line takes in the text for a model.
+// lineNumberBytes is the room that a line number takes. The text that a model gets has one in front of each line.
 const lineNumberBytes = 7
 
-// shownWithin is Shown, cut to the whole lines that fit into the view's MaxBytes. It always keeps the first line.
+// shownWithin answers a view of a file as Shown does, but keeps only the whole lines that fit into the view's MaxBytes. It
+// always keeps the first line.
 func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
 	r := Shown(f, o.ViewRange)
 	if o.MaxBytes == 0 {
@@ -30,8 +31,9 @@ func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
 	return r
 }
 
-// seePart counts a view of some lines (feature level 3). The loop has seen the file once its views have covered,
-// from the top down, all that changed since the version that it knows. Otherwise the answer says what is left.
+// seePart records that the loop has viewed the lines in the answer r (feature level 3). The loop has seen the file once its
+// views have covered, from the top down, all that changed since the version that it knows. Until then, seePart notes in r
+// which lines are left.
 func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {
 	loop := x.Command().Loop
 	if x.Loop(loop) == nil || sees(x, f) {
@@ -39,6 +41,7 @@ func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {
 	}
 	lineOf := func(at int) uint32 { return min(uint32(strings.Count(f.Text[:at], "\n")+1), r.File.Lines) }
 	start, end, changed := x.ChangedSince(f, state.SeenVersion(x.FileSeen(loop), f.Number))
+	// The loop has yet to see the lines from..to. This view shows the lines first..last.
 	from, to := max(lineOf(start), x.SeenThrough(f)+1), lineOf(max(start, end-1))
 	first, last := r.File.FromLine, r.File.FromLine+uint32(countLines(string(r.Value)))-1
 	switch {
@@ -52,8 +55,8 @@ func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {
 	r.File.UnseenFrom, r.File.UnseenTo = from, to
 }
 
-// mustBeAt refuses a write that names another version than the file's, where 0 is no file. Agents that share a loop
-// need this, because a view by one of them counts for all.
+// mustBeAt refuses a write that expects a version other than the file's. Version 0 means that the file must not exist. Agents
+// that share a loop need this check, because a view by one of them counts as seen by all.
 func mustBeAt(version *uint64, path string, f *boardpb.File) *boardpb.Result {
 	switch {
 	case version == nil || *version == f.GetVersion():

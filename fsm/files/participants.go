@@ -12,7 +12,8 @@ import (
 // RecentRevs is how far back Participants looks for writers.
 const RecentRevs = 100_000
 
-// Participants lists the members, and as guests all others who hold a loop or wrote recently, by name.
+// Participants lists the board's members, sorted by name. It adds as guests all others who have an open loop (a client's
+// session) or who wrote recently.
 func Participants(b *state.Board) []MemberRow {
 	rows, places := Members(b), map[string]int{}
 	for i, row := range rows {

@@ -24,8 +24,10 @@ type Point struct {
 	Waiting, Held                           uint64 // items at WallMs
 }
 
-// ActivityOf cuts a window into steps. They end at multiples of their length, so a plot keeps its shape between two reads.
-// If the events do not cover the window, steps of whole minutes come from the board's history of the day.
+// ActivityOf cuts a window of time into steps, and returns a point for each. The steps end at multiples of their length, so a
+// plot keeps its shape between two reads. If the board's events do not cover the window and a step is a whole number of
+// minutes, ActivityOf also tries the counts per minute that the board keeps for the last day. It uses the source that reaches
+// further back.
 func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, nowMs int64) (Activity, *boardpb.Result) {
 	items, r := selectItems(b, pattern)
 	if r != nil {
@@ -37,6 +39,7 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 	}
 	steps := int64(bounded(points, pointsDefault, pointsMax))
 	out := Activity{Window: w, StepMs: (w.NowMs - w.FromMs + steps - 1) / steps}
+	// day is a copy of the answer, which is still empty, for the second source. now holds the present counts of the items.
 	day, now := out, countItems(b, items.pattern)
 	if out.readEvents(items, newDepth(b, now)); out.Truncated && out.StepMs%dayhistory.MinuteMs == 0 {
 		if day.readDay(items, newDepth(b, now)); day.Points != nil && day.FromMs < out.FromMs {
@@ -52,7 +55,8 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 	return out, nil
 }
 
-// readEvents finds the points in the feed, newest first.
+// readEvents computes the points from the board's events, newest first. It winds d, the number of waiting and held items, back
+// as it goes.
 func (a *Activity) readEvents(items selection, d *depth) {
 	a.Points = []Point{d.point(a.NowMs)}
 	a.walk(items.b, func(ev *boardpb.Event) bool {
@@ -67,7 +71,8 @@ func (a *Activity) readEvents(items selection, d *depth) {
 	a.stepAt(a.FromMs+1, d)
 }
 
-// stepAt adds older steps until one contains the time. If a clock was set back, an event counts in the step that is open.
+// stepAt returns the point whose step contains wallMs, and appends older points until there is one. If a clock was set back,
+// wallMs may be later than the oldest step so far. The event then counts in that step.
 func (a *Activity) stepAt(wallMs int64, d *depth) *Point {
 	for {
 		last := &a.Points[len(a.Points)-1]

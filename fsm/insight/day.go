@@ -8,11 +8,14 @@ import (
 	"raftboard/internal/fsm/dayhistory"
 )
 
-// readDay finds the points in the board's history of the day, newest first. It finds none if a series mixes the items with others,
-// which the caller may have no right to count.
+// readDay computes the points, newest first, from the counts per minute that the board keeps for the last day. Those counts
+// come in series, each for a pattern of keys. readDay yields no points if a series mixes the selected items with others,
+// because the caller may have no right to count the others.
 func (a *Activity) readDay(items selection, d *depth) {
 	var rows []dayhistory.Row
 	since, mixed := dayhistory.MinuteOf(a.NowMs), false
+	// within says that a series counts only selected items. Any other series matters only if its newest row lies in the
+	// window.
 	items.b.DayHistory(items.pattern, func(series *boardpb.DaySeries, earlier []byte, within bool) {
 		if within {
 			rows = slices.AppendSeq(rows, dayhistory.Rows(earlier, series.Newest))

@@ -10,10 +10,10 @@ import (
 type depth struct {
 	b             *state.Board
 	waiting, held int64
-	// posted is for the attempts whose end is undone and whose claim is not. It says whether the claim took an item
-	// out of the queue: a key that serves as a lock was never in it.
+	// posted has the key of each attempt whose end has been undone, but whose claim has not yet. The value says whether that
+	// claim took an item out of the queue. It is false for a key that serves as a lock, which was never in the queue.
 	posted     map[string]bool
-	anyDeleted bool // then the version of a completion may be a tombstone
+	anyDeleted bool // the board has deleted a key, so the version in a completion's event may be a tombstone
 }
 
 func newDepth(b *state.Board, now *boardpb.NamespaceCounts) *depth {
@@ -25,11 +25,13 @@ func (d *depth) point(wallMs int64) Point {
 	return Point{WallMs: wallMs, Waiting: uint64(max(0, d.waiting)), Held: uint64(max(0, d.held))}
 }
 
+// undo changes the counts to what they were before an event.
 func (d *depth) undo(ev *boardpb.Event) {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_POST:
 		if _, inAttempt := d.posted[ev.Key]; inAttempt || ev.Generation > 0 {
-			d.posted[ev.Key] = false // its holder wrote the first version
+			// The key's first version was written under a lease, so the key was not in the queue when it was claimed.
+			d.posted[ev.Key] = false
 		} else {
 			d.waiting--
 		}
@@ -56,13 +58,16 @@ func (d *depth) undo(ev *boardpb.Event) {
 			d.waiting--
 		}
 	case boardpb.Kind_KIND_UNPARK:
-		if l := d.before(ev); l == nil || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED { // or a delay ended
+		// This event also marks the end of a delay. A delayed item already counts as waiting, so only an item that was parked
+		// changes the count. If no earlier lease is left, assume that it was parked.
+		if l := d.before(ev); l == nil || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED {
 			d.waiting--
 		}
 	case boardpb.Kind_KIND_CANCEL:
 		if ev.Holder != "" {
 			d.held++
-		} else if ev.Generation == 0 || d.before(ev).Status() != parked { // only an item that was claimed can be parked
+			// The item was waiting, because it was not parked. With generation 0 it was never claimed, so it cannot have been.
+		} else if ev.Generation == 0 || d.before(ev).Status() != parked {
 			d.waiting++
 		}
 	case boardpb.Kind_KIND_DELETE:
@@ -71,7 +76,7 @@ func (d *depth) undo(ev *boardpb.Event) {
 }
 
 func (d *depth) undoDelete(ev *boardpb.Event) {
-	if ev.Reason != "" { // it was purged, so it had ended
+	if ev.Reason != "" { // only a purge gives a reason, and a purged item was neither waiting nor held
 		return
 	}
 	switch d.before(ev).Status() {

@@ -7,6 +7,6 @@
 // The board's own clock stands still while nothing happens. The reads that look at a window of time therefore
 // take the present as an argument, in Unix milliseconds.
 //
-// A worker's rate counts from its first event in the window. The number of waiting items is counted back from the present,
-// and can be off after a purge.
+// A worker's rate is measured from that worker's first event in the window. The number of items that were waiting at a past
+// time is counted back from the present, and can be off after a purge.
 package insight

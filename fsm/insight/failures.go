@@ -39,8 +39,10 @@ type failure struct {
 	wallMs int64
 }
 
-// lastFailure is that of a parked item, or of one that is or will be tried again because an attempt failed.
+// lastFailure returns the last failure of an item that is parked, or that is or will be tried again because an attempt failed.
+// For any other item, failed is false.
 func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
+	// If the latest attempts only gave the item back, the failure before them counts.
 	if p := leaseinfo.FailureBeforeReleases(l); p != nil {
 		return failure{leaseinfo.ReasonOf(p), p.EndedWallMs}, true
 	}
@@ -50,11 +52,14 @@ func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
 	}
 	switch l.Status() {
 	case parked:
+		// No attempt parked the item: it has had none, or the setting max_rounds parked it. So only the lease has the reason.
 		if last == nil || leaseinfo.IsParkedForRounds(l) {
 			return failure{l.Reason, l.EndedWallMs}, true
 		}
-		failed = true // use the attempt's reason: the lease's own has a prefix, and may be cut short for it
+		// Use the attempt's reason. The lease's copy of that reason has a prefix, and may be cut short to make room for it.
+		failed = true
 	case held:
+		// The running attempt is not the first since the item was posted or reopened, and the attempt before it failed.
 		failed = l.Posted && l.Attempts > l.EarlierAttempts+1 && leaseinfo.IsFailure(last.GetEndedBy())
 	case ready, delayed, blocked:
 		failed = last != nil && l.Attempts > 0 && leaseinfo.IsFailure(l.EndedBy)
@@ -65,7 +70,7 @@ func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
 	return failure{leaseinfo.ReasonOf(last), last.EndedWallMs}, true
 }
 
-// InGroup returns a test for the items of one FailureGroup. One goroutine may use it.
+// InGroup returns a test for the items of one FailureGroup. The test is not safe for concurrent use.
 func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	want, err := strconv.ParseUint(id, 16, 64)
 	if err != nil || id != groupID(want) {
@@ -102,7 +107,9 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 	}
 	groups := map[uint64]*FailureGroup{}
 	out, exact := items.countFailures(groups, makeRoom)
-	if !exact { // the groups that are left include every large one, but their counts are too low
+	// If there were too many groups, makeRoom has dropped some and lowered the counts of the rest. Every large group is still
+	// there, so a second pass counts just the remaining groups again.
+	if !exact {
 		for id := range groups {
 			groups[id] = &FailureGroup{}
 		}
@@ -122,7 +129,8 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 	return out, nil
 }
 
-// countFailures adds the failed items to their groups. For an item whose group does not fit, it calls whenFull instead.
+// countFailures adds the failed items to their groups. If an item needs a new group and there are groupsTracked already, it
+// calls whenFull instead, and exact is false.
 func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(map[uint64]*FailureGroup)) (out Failures, exact bool) {
 	var t template
 	exact = true
@@ -156,7 +164,8 @@ func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(
 	return out, exact
 }
 
-// makeRoom is a step of the Misra-Gries summary: a group survives if it has more than one in groupsTracked of the items.
+// makeRoom lowers every count by one, and drops the groups that reach zero. This is the Misra-Gries algorithm for frequent
+// elements: a group survives the whole pass if its share of the items is above 1/groupsTracked.
 func makeRoom(groups map[uint64]*FailureGroup) {
 	maps.DeleteFunc(groups, func(_ uint64, g *FailureGroup) bool {
 		g.Count--

@@ -11,16 +11,17 @@ import (
 
 const (
 	forecastsMax = 32
-	// A rate is that of the last minute. If fewer than enoughEndings items ended in it, it is that of slowWindowMs.
+	// The rate at which items end is measured over recentMs. If fewer than enoughEndings items ended in that time, the
+	// measurement covers up to slowWindowMs instead.
 	recentMs, slowWindowMs = 60_000, 15 * 60_000
 	enoughEndings          = 10
-	// A queue stands still if nothing has begun or ended for stillAfterMs, and for stillFactor times as long as is usual.
+	// A queue stands still if no item has begun or ended for stillAfterMs, and also for stillFactor times the usual gap.
 	stillAfterMs, stillFactor = 10_000, 3
-	delaysRead                = 10_000
+	delaysRead                = 10_000                     // longestDelay looks at no more delayed items than this
 	longestMs                 = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
 )
 
-// These say why a Forecast has no time.
+// These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs.
 const (
 	UnknownEmpty      = "empty"
 	UnknownPaused     = "paused"
@@ -35,8 +36,8 @@ type Forecast struct {
 	PerSecond  float64
 	TimeLeftMs int64
 	Unknown    string
-	Rule       string // it pauses the items, or its rate decides the time
-	Open       bool
+	Rule       string // the pattern of the queue rule that pauses the items, or whose limit decides the time
+	Open       bool   // a queue rule says that more items may come
 }
 
 // pace measures how fast the items of a pattern end. A parked item counts, because it has left the queue too.
@@ -48,7 +49,8 @@ type pace struct {
 	longestJobMs int64 // among the last few that ended
 }
 
-// sample counts endings from the oldest claim or ending on, so the time before the work began does not count.
+// sample is how many items have ended since fromMs. That is the time of the oldest claim or ending in the sample, so the idle
+// time before the work began does not lower the rate.
 type sample struct {
 	endings uint64
 	fromMs  int64
@@ -83,15 +85,16 @@ func Forecasts(b *state.Board, patterns []string, nowMs int64) ([]Forecast, *boa
 	return out, nil
 }
 
-// count takes the events newest first.
+// count adds an event to the samples. The caller passes the events newest first.
 func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 	isRecent, enough := ev.WallMs > nowMs-recentMs, p.recent.endings >= enoughEndings
 	var endings uint64
 	switch ev.Kind {
 	case boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK:
 		endings = 1
-	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM:
-	case boardpb.Kind_KIND_QUEUE_SET: // the rate before a pause or another limit says little
+	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM: // a claim ends nothing, but shows that work went on
+	// A queue rule has changed. The rate before a pause or a new limit says little, so stop here if there are enough endings.
+	case boardpb.Kind_KIND_QUEUE_SET:
 		rule, _ := state.ParsePattern(ev.Key)
 		p.settled = enough && rule.Overlaps(p.pattern)
 		return
@@ -110,6 +113,7 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 			p.longestJobMs = max(p.longestJobMs, l.EndedTMs-l.AcquiredTMs)
 		}
 	}
+	// Every event extends the slow sample. The recent sample is the same until the events get older than recentMs.
 	if p.slow = (sample{p.slow.endings + endings, ev.WallMs}); isRecent {
 		p.recent = p.slow
 	}
@@ -119,7 +123,7 @@ func (p *pace) forecast(nowMs int64) Forecast {
 	counts := countItems(p.b, p.pattern)
 	f := Forecast{Pattern: p.pattern.String(), Left: waiting(counts) + counts.Held, Open: p.b.OpenRule(p.pattern) != "",
 		PerSecond: perSecond(p.slow.endings, nowMs-p.slow.fromMs)}
-	nowT := p.b.T() + nowMs - p.b.Wall()
+	nowT := p.b.T() + nowMs - p.b.Wall() // the present in board time, the clock of leases and delays
 	bound := p.ruleBound(counts, nowT)
 	switch {
 	case f.Left == 0:
@@ -128,6 +132,7 @@ func (p *pace) forecast(nowMs int64) Forecast {
 		f.Unknown, f.Rule = UnknownPaused, bound.rule
 	case f.Left == counts.Blocked:
 		f.Unknown = UnknownBlocked
+	// A queue is not stuck if it only waits for a used-up rate limit or budget to allow the next claim.
 	case p.standsStill(counts, nowMs) && !bound.usedUp:
 		f.Unknown = UnknownNoProgress
 	default:
@@ -155,7 +160,8 @@ func (p *pace) standsStill(counts *boardpb.NamespaceCounts, nowMs int64) bool {
 	return counts.Held+counts.Ready > 0 && nowMs-p.movedMs > max(stillAfterMs, stillFactor*usualMs)
 }
 
-// longestDelay is a lower bound if there are many delayed items.
+// longestDelay is the time until the last delayed item can be claimed. It reads at most delaysRead items, so with more of them
+// it is only a lower bound.
 func (s selection) longestDelay(nowT int64) (ms int64) {
 	read, each := 0, s.matching(func(l *boardpb.Lease) { ms = max(ms, l.FreeTMs-nowT) })
 	s.b.ItemsWithStatus(delayed, s.prefix, func(key string, l *boardpb.Lease) bool {

@@ -13,7 +13,7 @@ const (
 	nodesDefault, nodesMax = 25, 200 // in each direction
 	edgesPerNode           = 4       // on average
 	patternsShown          = 16      // each may cost a walk over its items
-	dependentsRead         = 20_000
+	dependentsRead         = 20_000  // the most dependents that one graph looks at
 )
 
 // Graph is an item with its prerequisites and its unfinished dependents.
@@ -22,13 +22,13 @@ type Graph struct {
 	Edges []Edge
 }
 
-// Node is an item, or a pattern that an item comes after.
+// Node is an item, or a pattern in an item's "after" list. Such an item waits until all items of the pattern have ended.
 type Node struct {
 	Key                               string
-	Level                             int                      // prerequisites are below 0
+	Level                             int                      // distance from the first node; negative for prerequisites
 	Status                            boardpb.ItemStatus       // unspecified for a pattern, and for an item that was removed
 	Counts                            *boardpb.NamespaceCounts // of a pattern
-	MorePrerequisites, MoreDependents uint64                   // direct ones that have no edge
+	MorePrerequisites, MoreDependents uint64                   // direct neighbours that the graph leaves out
 
 	lease *boardpb.Lease
 }
@@ -48,10 +48,10 @@ type graphWalk struct {
 	drawn                map[Edge]bool
 	depth                int
 	nodesLeft, edgesLeft int // in the present direction
-	patterns, read       int
+	patterns, read       int // how many patterns were counted, and how many dependents were read
 }
 
-// GraphOf walks from an item in both directions. It neither shows nor passes a key or pattern that is not visible.
+// GraphOf walks from an item in both directions. It neither shows nor walks through a key or pattern that visible rejects.
 func GraphOf(b *state.Board, key string, depth, limit uint32, visible func(key string) bool) (Graph, *boardpb.Result) {
 	if why := state.CheckKey(key); why != "" {
 		return Graph{}, badField("key", why)
@@ -90,7 +90,9 @@ func (g *graphWalk) link(e Edge, neighbour *Node) bool {
 	case known == nil && g.hasRoomAt(neighbour.Level) && g.visible(neighbour.Key):
 		g.Nodes, g.byKey[neighbour.Key] = append(g.Nodes, neighbour), neighbour
 		g.nodesLeft--
-	case known == nil, g.edgesLeft == 0, known.Status != neighbour.Status: // a removed item is not the one that has its key now
+	// The edge is left out if a new neighbour cannot be added, or if no edges are left. It is also left out if the statuses
+	// differ: one of the two items was then removed, and the other has reused its key.
+	case known == nil, g.edgesLeft == 0, known.Status != neighbour.Status:
 		return false
 	}
 	g.Edges, g.drawn[e] = append(g.Edges, e), true
@@ -98,7 +100,8 @@ func (g *graphWalk) link(e Edge, neighbour *Node) bool {
 	return true
 }
 
-// addPrerequisites takes the unfinished ones first, because among a thousand those explain why an item waits.
+// addPrerequisites adds the nodes that n waits for. It takes the unfinished ones first, because the graph may not have room
+// for all, and the unfinished ones explain why an item waits.
 func (g *graphWalk) addPrerequisites(n *Node) {
 	type prerequisite struct {
 		edge Edge
@@ -115,6 +118,8 @@ func (g *graphWalk) addPrerequisites(n *Node) {
 			g.addPattern(n, pattern)
 			continue
 		}
+		// An "after" entry means whichever item has the key now. A "needs" entry means only the item that had the key when n
+		// got its needs. Without such an item, the node has no status.
 		if l := g.b.Lease(entry); p.edge.After && l.GetPosted() || state.IsPrerequisite(l, n.lease) {
 			p.node.Status, p.node.lease = l.Status(), l
 		}
@@ -131,7 +136,8 @@ func (g *graphWalk) addPrerequisites(n *Node) {
 	}
 }
 
-// addPattern leaves the item itself out of the counts, since it does not wait for itself.
+// addPattern adds a pattern that n waits for, with the counts of its items. It leaves n itself out of the counts, since an
+// item does not wait for itself.
 func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
 	entry := p.String()
 	if g.byKey[entry] == nil && g.patterns == patternsShown || !g.link(Edge{From: entry, To: n.Key, After: true}, &Node{Key: entry, Level: n.Level - 1}) {
@@ -150,7 +156,9 @@ func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
 	}
 }
 
-// addDependents knows the number of items that need this one. Those that come after it have to be counted.
+// addDependents adds the items that wait for n, and counts in n.MoreDependents those that it leaves out. The lease stores how
+// many items have n in their "needs", so that part is counted down. The items whose "after" covers n (its followers) have to
+// be counted up.
 func (g *graphWalk) addDependents(n *Node) {
 	link := func(l *boardpb.Lease, after bool) bool {
 		g.read++
@@ -163,7 +171,8 @@ func (g *graphWalk) addDependents(n *Node) {
 			n.MoreDependents--
 		}
 		needers++
-		return g.read < dependentsRead && (g.hasRoomAt(n.Level+1) || needers < edgesPerNode) // the graph may have the next few
+		// Even without room for new nodes, look at a few dependents. They may be in the graph already, and need only an edge.
+		return g.read < dependentsRead && (g.hasRoomAt(n.Level+1) || needers < edgesPerNode)
 	})
 	g.b.Followers(n.lease, func(l *boardpb.Lease) bool {
 		if !link(l, true) {

@@ -19,7 +19,7 @@ const (
 	done    = boardpb.ItemStatus_ITEM_STATUS_DONE
 )
 
-// selection is the items of a pattern that was checked.
+// selection is the items that match a valid pattern.
 type selection struct {
 	b       *state.Board
 	pattern state.Pattern
@@ -35,7 +35,8 @@ func selectItems(b *state.Board, pattern string) (selection, *boardpb.Result) {
 	return selection{b, p, p.Prefix()}, r
 }
 
-// matching adapts each to a walk of an index that starts at the prefix.
+// matching returns a callback for a walk of an index that starts at s.prefix. The callback passes the selected items to each,
+// and ends the walk at the first key without the prefix.
 func (s selection) matching(each func(*boardpb.Lease)) func(string, *boardpb.Lease) bool {
 	return func(key string, l *boardpb.Lease) bool {
 		if s.pattern.Match(key) {
@@ -47,15 +48,17 @@ func (s selection) matching(each func(*boardpb.Lease)) func(string, *boardpb.Lea
 
 // countItems counts by status. It takes constant time for a pattern that covers whole namespaces.
 func countItems(b *state.Board, p state.Pattern) *boardpb.NamespaceCounts {
+	// The board keeps counts for each namespace. If p covers only a part of a namespace of items, they must be counted one by
+	// one.
 	if slices.ContainsFunc(b.Schema().Meets(p), func(s *state.Space) bool { return s.Mode == boardpb.Mode_MODE_LEASED && !p.Covers(s.Pattern) }) {
 		return b.CountStatuses(p.Prefix(), p.Match)
 	}
 	counts := board.CountsOf(b, p.String())
-	counts.Pattern, counts.Assigned = "", 0 // as in the other case
+	counts.Pattern, counts.Assigned = "", 0 // CountStatuses, above, does not set these either
 	return counts
 }
 
-// waiting is the items that need a grant.
+// waiting is the number of items that have yet to be claimed.
 func waiting(c *boardpb.NamespaceCounts) uint64 { return c.Ready + c.Delayed + c.Blocked }
 
 // bounded is a limit of a query, in which 0 stands for the default.

@@ -22,7 +22,8 @@ type Preview struct {
 // constant: an escaped backslash, or a run of escaped characters outside ASCII.
 var jsonEscape = lazyregexp.New(`\\\\|(?:\\u(?:00[a-fA-F][[:xdigit:]]|0[1-9a-fA-F][[:xdigit:]]{2}|[1-9a-fA-F][[:xdigit:]]{3}))+`)
 
-// ValuePreview is the start of a value's JSON. It decodes letters, since many encoders write é as \u00e9.
+// ValuePreview is the start of a value's JSON. It decodes escaped characters outside ASCII, since many encoders write é as
+// \u00e9.
 func ValuePreview(value []byte) Preview {
 	const escapedBytes = 6 * previewBytes // this much of the value always fills a preview
 	text := string(value[:min(len(value), escapedBytes)])
@@ -46,7 +47,8 @@ func ErrorPreview(l *boardpb.Lease) Preview {
 	if f, failed := lastFailure(l); failed {
 		return endOf(leaseinfo.WithReplacedInput(l, f.reason))
 	}
-	if l.State == boardpb.LeaseState_LEASE_STATE_HELD { // FailureOf would tell of the time before a retry
+	// A running item that gets here has no current failure. board.FailureOf would report one from before the item was retried.
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		return Preview{}
 	}
 	return endOf(board.FailureOf(l))

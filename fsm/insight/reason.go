@@ -25,6 +25,7 @@ const commandLead = "the command ended with "
 // fill replaces the template by that of an item's reason.
 func (t *template) fill(reason, key string) {
 	*t = (*t)[:0]
+	// In a reason from raftboard work, " | " separates the lines of the standard error.
 	if lead, rest, found := strings.Cut(reason, ": "); found && strings.HasPrefix(lead, commandLead) {
 		t.addLine(lead, key)
 		*t, reason = append(*t, ": "...), strings.ReplaceAll(rest, " | ", "\n")
@@ -32,7 +33,8 @@ func (t *template) fill(reason, key string) {
 	t.addLine(messageLine(reason), key)
 }
 
-// id is the same for templates that differ only in the kinds of their markers: a random id may consist of digits alone.
+// id hashes the template. All markers hash alike, because a random id may consist of digits alone, and is then masked as a
+// number.
 func (t template) id() uint64 {
 	const offset, prime = 14695981039346656037, 1099511628211 // FNV-1a
 	sum := uint64(offset)
@@ -75,13 +77,16 @@ func namesError(word string) bool {
 	return strings.HasSuffix(word, "Error") || strings.HasSuffix(word, "Exception")
 }
 
+// addLine appends a line with its varying parts masked. Both the item's key and the last segment of that key count as the key.
 func (t *template) addLine(line, key string) {
 	name := key[strings.LastIndexByte(key, '/')+1:]
 	for before := ""; line != ""; {
 		n := wordLength(line)
 		switch {
 		case n == 0:
-			if n = 1; !strings.HasPrefix(line, "  ") { // numbers are often padded
+			// No word starts here, so take one byte. A control character becomes a space. A run of spaces shrinks to one,
+			// because numbers are often padded.
+			if n = 1; !strings.HasPrefix(line, "  ") {
 				*t = append(*t, max(line[0], ' '))
 			}
 		case beginsWithKey(line, key):
@@ -98,7 +103,8 @@ func (t *template) addLine(line, key string) {
 	}
 }
 
-// beginsWithKey passes over very short names and numbers, which may stand in a reason by chance.
+// beginsWithKey tells whether a line begins with the key as a whole word. It ignores a key that is very short or is a number,
+// because such a key may stand in a reason by chance.
 func beginsWithKey(line, key string) bool {
 	rest, found := strings.CutPrefix(line, key)
 	isWholeWord := found && wordLength(rest) == 0
@@ -155,14 +161,16 @@ func looksRandom(word string) bool { return hasDigit(word) || strings.ToLower(wo
 
 func hasDigit(text string) bool { return strings.ContainsAny(text, "0123456789") }
 
-// namesID tells the words after which providers put the id of a request, which may have any form.
+// namesID tells whether a word is one after which API providers put the id of a request, such as "request_id" or Cloudflare's
+// "cf-ray". That id may have any form.
 func namesID(word string) bool {
 	last := word[strings.LastIndexAny(word, "_-")+1:]
 	endsInID := strings.HasSuffix(word, "Id") || strings.HasSuffix(word, "ID") // as in requestId
 	return endsInID || strings.EqualFold(last, "id") || strings.EqualFold(last, "ray")
 }
 
-// isOfDate tells the words of a date, which change when an outage lasts past noon or midnight.
+// isOfDate tells whether a word is a weekday, a month, AM or PM next to a number. Such words are masked, because they change
+// when an outage lasts past noon or midnight.
 func isOfDate(word, before, after string) bool {
 	switch word {
 	case "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "AM", "PM":
@@ -171,7 +179,8 @@ func isOfDate(word, before, after string) bool {
 	return false
 }
 
-// isStatus tells an exit code or an HTTP status by the words around it. Those tell failures apart.
+// isStatus tells from the words around a number whether it is an exit code or an HTTP status. Such numbers are not masked,
+// because they distinguish failures.
 func isStatus(word, before, after string) bool {
 	if len(word) > 3 || !consistsOf(word, isDigit) {
 		return false
@@ -183,6 +192,7 @@ func isStatus(word, before, after string) bool {
 	if follows("status", "code", "exit", "exited", "signal", "errno") || before == "with" && endsPhrase {
 		return true
 	}
+	// From here on, only an HTTP status from 300 to 599 counts.
 	if len(word) < 3 || word[0] < '3' || word[0] > '5' {
 		return false
 	}
@@ -196,7 +206,7 @@ func isStatus(word, before, after string) bool {
 	return !hasUnit && (before == "" || follows("returned", "answered", "responded", "said", "received", "got", "with"))
 }
 
-// isID tells hashes, addresses, UUIDs and random tokens such as req_8fKq2LmZx0Pw.
+// isID tells whether a word is a hash, an address, a UUID, or a random token such as req_8fKq2LmZx0Pw.
 func isID(word string) bool {
 	if len(word) < 6 {
 		return false

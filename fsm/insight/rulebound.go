@@ -13,8 +13,8 @@ import (
 type ruleBound struct {
 	rule   string
 	paused bool
-	ms     float64 // until the rate of rule allows the last grant
-	usedUp bool    // a rate allows no grant now, which explains idle workers
+	ms     float64 // the time until that rule lets the last waiting item be claimed
+	usedUp bool    // a rate limit or budget allows no claim now, which explains idle workers
 }
 
 // ruleBound finds the rule that holds the selected items back longest. counts are those of the selection, and nowT is the
@@ -25,6 +25,7 @@ func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound
 		if !canDelay || !r.Matcher.Overlaps(s.pattern) {
 			continue
 		}
+		// Each waiting item still needs one grant, which is a successful claim.
 		grants := waiting(s.countUnder(r.Matcher, counts))
 		switch {
 		case r.Stops() && (grants > 0 || r.Matcher.Covers(s.pattern)):
@@ -51,13 +52,16 @@ func (s selection) countUnder(rule state.Pattern, all *boardpb.NamespaceCounts) 
 	return s.b.CountStatuses(max(s.prefix, rule.Prefix()), func(key string) bool { return rule.Match(key) && s.pattern.Match(key) })
 }
 
-// timeOfStart is how long the windows of a rule keep back the n-th grant from now, if jobs cost as much as recent ones.
+// timeOfStart is how long the budgets and the rate limit of a rule delay the n-th grant from now, if jobs cost as much as
+// recent ones.
 func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
 	for _, s := range r.Budgets {
+		// Each time that the n-1 earlier jobs use up the budget, the n-th waits for one more period of PerMs.
 		if cost := cmp.Or(s.MeanCost(), s.PerJob); cost > 0 && !s.Stops() {
 			ms = max(ms, math.Floor(float64(n-1)*min(1, cost/s.Budget.GetLimit()))*float64(s.Budget.PerMs))
 		}
 	}
+	// If a budget is spent right now, even the first grant has to wait.
 	if h := r.Hold(1, 0); h.Why == boardpb.FieldBudget {
 		ms += float64(max(0, h.Until-nowT))
 	}
@@ -67,8 +71,9 @@ func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
 	return ms
 }
 
-// timeOfGrant is how long a rate keeps back the n-th grant from now. The window has Rate.Count places. The free ones
-// come first, then those of earlier grants as they slide out, and each place can be used again after Rate.PerMs.
+// timeOfGrant is how long a rate limit delays the n-th grant from now. Think of the limit as Rate.Count places, each of which
+// a grant occupies for Rate.PerMs. New grants take the free places first, then those of earlier grants as they expire, and
+// then go round again.
 func timeOfGrant(r *boardpb.QueueRule, n uint64, nowT int64) float64 {
 	places := uint64(r.Rate.Count)
 	rounds, place := (n-1)/places, (n-1)%places

@@ -27,19 +27,20 @@ const (
 	Gone    = "gone"
 )
 
-// Agent is all the loops of one name. Single commands open and close a loop each, so an ended loop only says
-// when the name was last seen.
+// Agent sums up all the loops (client sessions) of one name. A one-off command opens and closes a loop of its own, so an ended
+// loop only says when the name was last seen.
 type Agent struct {
 	Name                    string
-	Items, Paths            []string // the first few that it holds
-	Held, Locks             uint64
+	Items, Paths            []string // the first few items that it holds, and paths that it has locked
+	Held, Locks             uint64   // how many of each there are in all
 	WaitsFor, WaitsForPaths []string // a few of each, sorted
-	Question                uint64   // its oldest open one
+	Question                uint64   // the message number of its oldest open question, or 0
 	Sessions                uint64   // its active loops
 	LastSeenWallMs          int64
 }
 
-// Status tells what the agent does. A lease outlasts a silent loop, so its holder counts as working until it ends.
+// Status tells what the agent does. A lease can outlast a loop that has gone silent, so the holder counts as working until the
+// lease ends.
 func (a *Agent) Status() string {
 	switch {
 	case !a.present():
@@ -100,7 +101,8 @@ func presentAndLatestFirst(a, b *Agent) int {
 	return strings.Compare(a.Name, b.Name)
 }
 
-// addLoops checks the wall time of an ending, because the board keeps ended loops longer while its clock stands still.
+// addLoops adds the agents that have a loop, but skips the loops that ended at or before endedAfterMs. The board drops old
+// loops by its own clock, which can stand still, so it may have kept them for longer.
 func (all agentsByName) addLoops(b *state.Board, endedAfterMs int64) {
 	b.LatestLoops(func(l *boardpb.Loop) {
 		seen := board.LastCallWallMs(b, l)
@@ -128,7 +130,7 @@ func (all agentsByName) addHoldings(b *state.Board) {
 	b.PathLocks("", func(l *boardpb.Lease) bool {
 		a := all.get(l.Owner)
 		if a.Locks++; len(a.Paths) < listedPerAgent {
-			locked, _ := boardpb.LockPath(l.Key) // the board made the key
+			locked, _ := boardpb.LockPath(l.Key) // this cannot fail, because the board made the key
 			a.Paths = append(a.Paths, locked)
 		}
 		return true
@@ -153,7 +155,8 @@ func (all agentsByName) addWaits(b *state.Board) {
 	})
 }
 
-// addQuestions adds no name: without a loop, the board cannot tell whether the one who asked is still there.
+// addQuestions notes the open questions of the agents that are listed already. It adds no agent: without a loop, the board
+// cannot tell whether the one who asked is still there.
 func (all agentsByName) addQuestions(b *state.Board) {
 	b.Questions(0, func(p *boardpb.Posted) bool {
 		if a := all[p.Message.Author.GetId()]; a != nil {
@@ -164,7 +167,8 @@ func (all agentsByName) addQuestions(b *state.Board) {
 	})
 }
 
-// listed adds what a sorted list lacks, while it has room. The slots of one worker all wait for the same pattern.
+// listed inserts names into a sorted list, up to listedPerAgent. It skips duplicates, which are common: a worker that runs
+// several jobs at once waits several times for the same pattern.
 func listed(list []string, more ...string) []string {
 	for _, name := range more {
 		if len(list) == listedPerAgent {

@@ -29,8 +29,9 @@ func newWindow(b *state.Board, lengthMs, nowMs int64) (Window, *boardpb.Result) 
 	return Window{FromMs: nowMs - lengthMs, NowMs: nowMs}, nil
 }
 
-// walk calls each for the changes within the window, newest first, and shortens the window to what the board still has.
-// It passes over phases, whose locks have the same kinds of events as items. each must not keep the event.
+// walk calls each for the events within the window, newest first, and shortens the window to what the board still has. It
+// skips the events of phases, because the lock on a phase emits the same kinds of events as an item. The callback must not
+// keep the event.
 func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
 	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs, 0
 	w.Truncated = oldestRev > 1
@@ -44,7 +45,8 @@ func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
 			return false
 		}
 		oldestMs = min(oldestMs, ev.WallMs)
-		if ev.Kind == boardpb.Kind_KIND_BOARD_RESTORE || ev.Kind == boardpb.Kind_KIND_BOARD_FORK { // items came without events
+		// A restore or a fork brings in items without events for them, so the window cannot reach further back.
+		if ev.Kind == boardpb.Kind_KIND_BOARD_RESTORE || ev.Kind == boardpb.Kind_KIND_BOARD_FORK {
 			w.Truncated = true
 			return false
 		}

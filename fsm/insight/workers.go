@@ -22,12 +22,12 @@ type Workers struct {
 	Total uint64
 }
 
-// Worker is one name. Done and Failed count within the window.
+// Worker is what one name does with the items. Done and Failed count only the attempts that ended within the window.
 type Worker struct {
 	Name                        string
 	Held, Waiting, Done, Failed uint64
 	PerSecond                   float64
-	LastSeenWallMs              int64 // 0: the board only ended its leases within the window
+	LastSeenWallMs              int64 // 0 if the window has no act of its own, as when its leases only expired
 	LastError                   *WorkerError
 
 	firstWallMs int64 // of its oldest event
@@ -75,7 +75,8 @@ func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, now
 		}
 		return true
 	})
-	b.Workers(func(l *boardpb.Loop) { // one that backs off neither holds nor waits
+	// A worker that pauses after failures neither holds an item nor waits for one, so look for its loop (its session) too.
+	b.Workers(func(l *boardpb.Loop) {
 		if attempts.WorksOn(l, items.pattern) {
 			all.get(l.Principal).seenInLoop(b, l.Id)
 		}
@@ -102,20 +103,20 @@ func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, now
 
 func (s selection) isAwaitedBy(w *boardpb.Wait) bool {
 	if w.Next != nil {
-		p, _ := state.ParsePattern(w.Next.Pattern) // the claim was checked
+		p, _ := state.ParsePattern(w.Next.Pattern) // the board checked the pattern when it took the claim
 		return p.Overlaps(s.pattern)
 	}
 	return w.Claim != nil && slices.ContainsFunc(state.ClaimedKeys(w.Claim), s.pattern.Match)
 }
 
-// seenInLoop notes the last command or keepalive of a loop. Those leave no event.
+// seenInLoop notes when a loop (a session of the worker) last sent a command or a keepalive. No event records that time.
 func (w *Worker) seenInLoop(b *state.Board, id string) {
 	if l := b.Loop(id); l != nil {
 		w.LastSeenWallMs = max(w.LastSeenWallMs, board.LastCallWallMs(b, l))
 	}
 }
 
-// count takes the events newest first.
+// count adds an event to the figures of its worker. The caller passes the events newest first.
 func (all workersByName) count(ev *boardpb.Event) {
 	var w *Worker
 	switch ev.Kind {
@@ -140,7 +141,7 @@ func (all workersByName) count(ev *boardpb.Event) {
 	}
 }
 
-// findReason reads it from the item, because events carry no text of a worker.
+// findReason fills in the Preview from the item's earlier attempts, because events do not carry the reason that a worker gave.
 func (e *WorkerError) findReason(b *state.Board) {
 	for _, attempt := range b.Lease(e.Key).GetPrevious() {
 		if attempt.Generation == e.generation && attempt.EndedWallMs == e.WallMs {

@@ -1,7 +1,8 @@
 package boardpb
 
-// AttemptByHistory is the number of the running attempt since its item was last done and reopened, as far as the list
-// of earlier attempts tells. A released attempt does not count there. attempts counts all grants of the item, this one included.
+// AttemptByHistory returns the number of the running attempt. previous lists the earlier attempts, newest first, and attempts
+// counts all claims of the item, this one included. If the list shows that the item was once done and then reopened, only the
+// attempts since then count, and the released ones among them do not. Otherwise the number is attempts.
 func AttemptByHistory(previous []*Previous, attempts uint32) uint32 {
 	n := uint32(1)
 	for _, p := range previous {

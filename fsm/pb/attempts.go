@@ -1,15 +1,16 @@
 package boardpb
 
-// StepsUse stands in the place of a namespace where a report on a board's room counts the stored steps of jobs.
+// StepsUse is a label in the report on what fills a board. The report has a row for each namespace, and this label marks the
+// row for the stored steps of jobs.
 const StepsUse = "steps of jobs"
 
 // The limits of a job's steps.
 const (
 	MaxStepNameBytes = 256
-	MaxStepsAtOnce   = 256 // in one StoreSteps, and by name in one read
+	MaxStepsAtOnce   = 256 // the most that one StoreSteps stores, or one read asks for by name
 )
 
-// The limits of reports.
+// The limits of a Report, in which a worker sends the output, progress and counts of its jobs.
 const (
 	LogTailBytes     = 32 << 10  // what the board keeps of each stream of an attempt
 	MaxLogPieces     = 128       // of one attempt
@@ -31,7 +32,8 @@ const (
 	FieldSlotPaused       = "slot_paused"         // this slot keeps failing, and pauses; another slot may get an item
 )
 
-// PassedOver tells that items are ready, but not for the worker that claimed. Such a claim cannot wait in line.
+// PassedOver tells that items are ready, but not for the worker that claimed. Such a claim cannot join the claims that wait
+// for an item.
 func (x *Result) PassedOver() bool {
 	switch x.GetField() {
 	case FieldLeftToOthers, FieldBackingOff, FieldLeftToOtherSlots, FieldRidingOut, FieldSlotPaused:

@@ -6,18 +6,18 @@ const (
 	WholeBudget        = 1 << 40 // as max_board_bytes: only the cluster's memory budget limits the board
 )
 
-// FieldMemoryBudget marks a refusal of the code limit_board_bytes that the cluster's memory budget decided,
-// and not the cap of the board. Its got and limit are bytes of memory.
+// FieldMemoryBudget is the Field of a refusal with the code limit_board_bytes, if the cause is the cluster's memory budget and
+// not the board's own limit. The refusal's Got and Limit are then bytes of memory.
 const FieldMemoryBudget = "memory_budget"
 
-// FieldDiskBudget marks such a refusal that the disk budget decided. Its got and limit are live bytes.
+// FieldDiskBudget is the Field of such a refusal if the cause is the disk budget. Got and Limit are then bytes of live data.
 const FieldDiskBudget = "disk_budget"
 
 // Where a memory budget comes from.
 const (
 	BudgetFromMemory     = "memory"   // it follows the member with the least memory
 	BudgetFromOperator   = "operator" // an operator has set it
-	BudgetFromUpgrade    = "upgrade"  // the cluster held more than that when it rose to feature level 3
+	BudgetFromUpgrade    = "upgrade"  // on rising to feature level 3, the cluster already held more than its memory would allow
 	BudgetFromAssumption = "assumed"  // no member has told its memory yet
 )
 

@@ -24,7 +24,8 @@ const (
 	DefaultFileWaitMs      = 600_000
 )
 
-// SurfaceNames are the surfaces that a board can be without, as its settings name them.
+// SurfaceNames returns the surfaces (groups of features) that a board's settings can turn off, with the name that the settings
+// use for each.
 func SurfaceNames() map[Surface]string {
 	return map[Surface]string{
 		Surface_SURFACE_KV: "keys", Surface_SURFACE_LEASE: "leases", Surface_SURFACE_PHASE: "phases",

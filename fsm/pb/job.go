@@ -1,8 +1,8 @@
 package boardpb
 
-// FieldJob marks an answer of the code unavailable that only asks for patience, because of a Job: a long operation on a
-// whole board. If the answer's Proposed is unknown, the command itself runs as that Job. Otherwise the command must wait
-// for the Job of another one.
+// FieldJob is the Field of an answer with the code unavailable that only asks the caller to wait for a Job. A Job is a long
+// operation on a whole board, and not a worker's job. If the answer's Proposed is PROPOSED_UNKNOWN, the caller's own command
+// runs as that Job. Otherwise the command must wait for another command's Job.
 const FieldJob = "job"
 
 // WaitsForJob tells whether the same command, sent again, gets its real answer once a Job has ended.
@@ -15,7 +15,7 @@ func (r *Result) RunsAsJob() bool {
 	return r.WaitsForJob() && r.Proposed == Proposed_PROPOSED_UNKNOWN
 }
 
-// MayRunAsJob tells whether the work of a command grows with a board.
+// MayRunAsJob tells whether a command may become a Job, because its work grows with the size of a board.
 func (c *Command) MayRunAsJob() bool {
 	switch c.GetOp().(type) {
 	case *Command_BoardRestore, *Command_BoardFork, *Command_BoardSet, *Command_BoardCompact:

@@ -12,7 +12,8 @@ const LockPrefix = "lock:"
 // Human is the name under which agents reach a person.
 const Human = "human"
 
-// FieldDeadlock marks a refusal of the code not_ready in which a lock's holder waits, directly or through others, for the caller.
+// FieldDeadlock is the Field of a refusal with the code not_ready, if the lock's holder itself waits for the caller, directly
+// or through others.
 const FieldDeadlock = "deadlock"
 
 // LockKey is the key of the lease that locks a path. Spellings such as a/b, ./a/b and a//b/ give one key.

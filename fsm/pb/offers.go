@@ -1,4 +1,5 @@
 package boardpb
 
-// FieldOffered is the Result.Field of a completion that has only offered its result; see Review.
+// FieldOffered is the Result.Field of a completion that has not taken effect, because the item's holder must review the
+// offered result first. See Review.
 const FieldOffered = "offered"

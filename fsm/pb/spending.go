@@ -6,7 +6,7 @@ import "math"
 const (
 	FieldBudget         = "budget"          // it is spent
 	FieldBudgetReserved = "budget_reserved" // the running items are expected to spend the rest
-	FieldOtherBudget    = "other_budget"    // a claim with WorkStep.Joins found only items with other budgets than its batch
+	FieldOtherBudget    = "other_budget"    // a claim that adds to a batch (WorkStep.Joins) found only items under other budgets
 )
 
 // MaxBudgets is how many budgets a queue rule can have.
@@ -35,8 +35,10 @@ func (s *Spending) sumOf(amount func(*Spent) (units, nanos int64)) float64 {
 		u, n := amount(part)
 		units, nanos = units+float64(u), nanos+float64(n)
 	}
+	// Below 2^53, the total in billionths is exact. The division then rounds only once, and gives the float that is nearest to
+	// the decimal amount.
 	if all := math.FMA(units, 1e9, nanos); all < 1<<53 {
-		return all / 1e9 // it rounds only once, so it gives the number that the decimals spell
+		return all / 1e9
 	}
 	return units + nanos/1e9
 }
@@ -55,8 +57,8 @@ func (s *Spending) MeanCost() float64 {
 	return 0
 }
 
-// Reserved is what the budget keeps for so many running attempts: PerJob for each. Without that estimate, it is what
-// they will still spend if each costs as much as recent ones did on average.
+// Reserved is what the budget sets aside for the given number of running attempts: PerJob for each. If PerJob is not set, it
+// is what those attempts will still spend if each costs as much as recent ones did on average.
 func (s *Spending) Reserved(running int) float64 {
 	switch {
 	case s.GetPerJob() > 0:
@@ -74,7 +76,7 @@ func (s *Spending) Stops() bool {
 	return s.IsSpent() && (s.GetBudget().GetPerMs() == 0 || s.Budget.GetLimit() == 0)
 }
 
-// StoppingBudget is a budget that stops the rule's grants until somebody raises it, or nil.
+// StoppingBudget returns a budget that stops all claims under the rule until somebody raises the budget, or nil.
 func (r *QueueRule) StoppingBudget() *Spending {
 	for _, s := range r.GetBudgets() {
 		if s.Stops() {

@@ -6,8 +6,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,
-// listings and explanations all ask it, so they cannot disagree. A delay lasts until a commit ends it.
+// Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts, listings and
+// explanations all ask it, so they cannot disagree. Status reads no clock: an item stays delayed until a commit clears its
+// FreeTMs.
 func (l *Lease) Status() ItemStatus {
 	switch {
 	case l == nil:
@@ -19,6 +20,8 @@ func (l *Lease) Status() ItemStatus {
 		return ItemStatus_ITEM_STATUS_PARKED
 	case l.State == LeaseState_LEASE_STATE_DONE:
 		return ItemStatus_ITEM_STATUS_DONE
+	// An item is blocked if an item in its needs is not done, if an item in its after list has not ended, or if its job waits
+	// for something other than a sleep. M42 is a bug that fault tests can turn on.
 	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting, l.Wait != "" && !l.Sleeping:
 		return ItemStatus_ITEM_STATUS_BLOCKED
 	case l.FreeTMs > 0:

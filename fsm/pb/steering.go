@@ -5,9 +5,9 @@ const (
 	FieldPaused       = "paused"
 	FieldRunningLimit = "running_limit"
 	FieldRateLimit    = "rate_limit"
-	FieldAssigned     = "assigned"  // to another name
+	FieldAssigned     = "assigned"  // the item is assigned to another name
 	FieldCancelled    = "cancelled" // the item is cancelled
-	FieldFinished     = "finished"  // the queue was open, and its last item has ended
+	FieldFinished     = "finished"  // the queue had been declared open for more items, and its last item has now ended
 )
 
 // Pending tells whether an item is ready, delayed, blocked or held, so that it has not ended yet.
@@ -20,7 +20,7 @@ func (l *Lease) MayGoTo(principal string) bool {
 	return l.GetAssignee() == "" || l.Assignee == principal
 }
 
-// RecentGrants counts the grants that count against the rate of a rule.
+// RecentGrants is the number of successful claims that still count against the rule's rate limit.
 func (r *QueueRule) RecentGrants() (n uint32) {
 	for _, g := range r.GetGrants() {
 		n += g.Count

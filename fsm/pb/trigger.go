@@ -2,7 +2,7 @@ package boardpb
 
 import "strings"
 
-// Word is the name of the event on the command line and in JSON.
+// Word is the name of the event on the command line and in JSON. An unspecified event counts as a write.
 func (e TriggerEvent) Word() string {
 	return strings.ToLower(strings.TrimPrefix(max(e, TriggerEvent_TRIGGER_EVENT_WRITE).String(), "TRIGGER_EVENT_"))
 }

@@ -22,7 +22,7 @@ func areSoundFiles(files []*boardpb.Attachment) bool {
 // totals holds a number for each key, and no zeros.
 type totals struct {
 	byKey numberMap
-	shown *numberMap // the copy that Views hold; nil: it has changed, or is empty
+	shown *numberMap // the copy that Views hold; nil if byKey has changed since that copy, or is empty
 }
 
 func (t *totals) of(key string) uint64 { return totalIn(&t.byKey, key) }
@@ -39,7 +39,7 @@ func (t *totals) add(key string, n uint64, sign int) {
 	if sum := t.of(key) + n*uint64(sign); sum == 0 { // -1 wraps, so that this subtracts
 		t.byKey.Delete(key)
 	} else {
-		t.byKey.Set(strings.Clone(key), sum) // it must not keep the record that it was read from
+		t.byKey.Set(strings.Clone(key), sum) // clone, or the key would keep its whole source record in memory
 	}
 }
 
@@ -57,6 +57,8 @@ func (b *board) refer(files []*boardpb.Attachment, sign int) {
 		file := a.GetSha256() + numberKey(a.GetSize()) // an imported board may give one hash two sizes
 		before := b.references.byKey.Len()
 		b.references.add(file, 1, sign)
+		// A file's size counts once, however many references it has. So the total changes only when the map gains or loses an
+		// entry.
 		b.referredBytes += uint64(b.references.byKey.Len()-before) * a.GetSize() // -1 wraps, so that this subtracts
 	}
 }
@@ -98,7 +100,8 @@ func referAll[V any](b *board, t *plainTable[V], files func(V) []*boardpb.Attach
 	t.on(b).scan(func(_ string, r *Record[V]) bool { b.refer(files(r.newest()), +1); return true })
 }
 
-// recountReferences derives the counts anew. It leaves the histories of keys to recountCites, which walks them anyway.
+// recountReferences derives the counts anew, except for the references in the histories of keys. recountCites adds those,
+// because it walks the histories anyway.
 func (b *board) recountReferences() {
 	b.references, b.referredBytes = totals{}, 0
 	referAll(b, sparedTable, (*packed).attachments)
@@ -110,7 +113,7 @@ func (b *board) recountReferences() {
 // HasAttachments tells whether the board refers to any file, or this Txn has attached one.
 func (x *Txn) HasAttachments() bool { return x.b.references.byKey.Len() > 0 || x.attaches }
 
-// AttachmentCount is how many references the history of a key has.
+// AttachmentCount is how many references to files the versions of a key have in all.
 func (x *Txn) AttachmentCount(key string) (n int) {
 	if x.HasAttachments() && x.Key(key) != nil {
 		for _, p := range x.Key(key).versions {
@@ -123,14 +126,15 @@ func (x *Txn) AttachmentCount(key string) (n int) {
 // HasAttachments tells whether the board refers to any file.
 func (b *Board) HasAttachments() bool { return treesOf(b).references != nil }
 
-// HoldsTickets tells that an edit with files is in progress. Its stored command is the only record of a board that
-// holds tickets, which are secrets. The board may be nil.
+// HoldsTickets tells that an edit which attaches files to items is in progress. The edit's stored command is the only record
+// of a board that holds tickets, the secrets that allow a write to attach a file. The board may be nil.
 func (b *Board) HoldsTickets() bool {
 	return b != nil && !followUpTable.all(b.published, func(f *boardpb.FollowUp) bool { return len(editedFiles(f)) == 0 })
 }
 
-// Attachments lists every reference of the board with its key@version, whatever the reader's scope. The ref of a
-// result that is only offered is the item's key, and that of an edit in progress is the key at which it goes on.
+// Attachments yields every reference to a file on the board, whatever the reader may see. With each it yields where the file
+// is attached, usually as key@version. For a result that awaits review, that place is the item's key. For an edit in progress,
+// it is the key at which the edit will continue.
 func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 	return func(yield func(string, *boardpb.Attachment) bool) {
 		all := func(ref string, files []*boardpb.Attachment) bool {
@@ -152,6 +156,7 @@ func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 		edit := func(f *boardpb.FollowUp) bool {
 			return all(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
 		}
+		// The && skips the remaining tables once yield has returned false.
 		_ = firingTable.all(b.published, firing) && reviewTable.all(b.published, review) && followUpTable.all(b.published, edit)
 	}
 }

@@ -11,9 +11,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The bytes of attachments lie in a store outside the replicated state. This file has the records that say what that
-// store holds: one for each upload, and one for each distinct content. All boards share them, so they are on the
-// cluster's own board. Callers change only copies of them.
+// The bytes of attachments lie in a store outside the replicated state. This file has the records that say what that store
+// holds: one for each upload, and one for each distinct content (a stored file). All boards share these records, so they are
+// on the cluster's own board. Callers change only copies of them. A stored file lists the boards that refer to it in Boards.
+// AwaitedBy lists those for which it was uploaded, and which have not attached it yet.
 
 var (
 	uploadTable     = new(plainTable[*boardpb.Upload])     // constant: by id
@@ -50,6 +51,7 @@ func (b *board) storeMemory() uint64 {
 	return uint64(storedFileMemory * (uploadTable.on(b).len() + storedFileTable.on(b).len()))
 }
 
+// followUpload adds an upload to the index, or with sign -1 takes it out. u may be nil.
 func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
 	if u.GetBoard() != "" && !u.Discarded {
 		s.bytes.add(u.Board, u.Size, sign)
@@ -57,6 +59,7 @@ func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
 	}
 }
 
+// followFile does the same for a stored file.
 func (s *storeIndex) followFile(f *boardpb.StoredFile, sign int) {
 	if f == nil {
 		return
@@ -86,7 +89,8 @@ func (x *Txn) commitUploads(at uint64) {
 	commitPlain(x, at, uploadTable, (*encoder).upload)
 }
 
-// commitStoredFiles writes to the cluster's board whichever board the Txn is of, because attaching changes both.
+// commitStoredFiles commits the staged records of stored files. They go to the cluster's board even if the Txn belongs to
+// another board, because attaching a file changes both boards.
 func (x *Txn) commitStoredFiles(at uint64) {
 	own, cluster := x.b, x.s.boards[ClusterBoard]
 	for _, ch := range storedFileTable.staged(x).list {
@@ -107,10 +111,10 @@ func (x *Txn) Upload(id string) *boardpb.Upload {
 	return u
 }
 
-// UploadIsFile tells whether a file has the bytes of an upload.
+// UploadIsFile tells whether an upload has become a stored file.
 func (x *Txn) UploadIsFile(id string) bool { return x.s.boards[ClusterBoard].store.uploads.of(id) > 0 }
 
-// PutUpload stages the record of an upload, or with nil its end. The Txn must be of the cluster.
+// PutUpload stages the record of an upload, or removes it if u is nil. The Txn must belong to the cluster's board.
 func (x *Txn) PutUpload(id string, u *boardpb.Upload) { uploadTable.put(x, id, u, u == nil) }
 
 // StoredFile returns the record of a content as this Txn leaves it, or nil.
@@ -122,12 +126,13 @@ func (x *Txn) StoredFile(sha string) *boardpb.StoredFile {
 	return f
 }
 
-// PutStoredFile stages the record of a content, or with nil its end.
+// PutStoredFile stages the record of a content, or removes it if f is nil.
 func (x *Txn) PutStoredFile(sha string, f *boardpb.StoredFile) {
 	storedFileTable.put(x, sha, f, f == nil)
 }
 
-// noteAttached makes the board a user of the files of a new version. A restored board may have some without a record.
+// noteAttached records that the board uses the files of a new version. It skips a file that has no record, as can happen on a
+// restored board.
 func (x *Txn) noteAttached(files []*boardpb.Attachment) {
 	x.attaches = true
 	for _, a := range files {
@@ -140,6 +145,7 @@ func (x *Txn) noteAttached(files []*boardpb.Attachment) {
 		if f = proto.CloneOf(f); !uses {
 			f.Boards = slices.Insert(f.Boards, at, x.b.name)
 		}
+		// A file that was uploaded for this board counts against its limit already.
 		if !awaits {
 			x.attachedBytes += f.Size
 		}
@@ -170,8 +176,8 @@ func (s *State) HoldsItem(board, principal string) (holds bool) {
 	return holds
 }
 
-// FileUsers lists the boards that refer to each of some contents, sorted. complete is false while a fork or a restore
-// is under way, whose board may refer to any file.
+// FileUsers returns, for each hash, the sorted names of the boards that refer to that content. complete is false while a fork
+// or a restore is under way, because the new board may refer to any file.
 func (s *State) FileUsers(hashes []string) (users map[string][]string, complete bool) {
 	users = make(map[string][]string, len(hashes))
 	for name, b := range s.boards { // the lists are sorted, so this order does not matter

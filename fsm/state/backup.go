@@ -10,14 +10,15 @@ import (
 
 // An older client cannot read the records of newer feature levels, so its backup is converted down to its own level.
 //
-// docs/feature-levels.md lists the losses of a converted backup that need an operator. A backup for level 1 or 2 has these smaller ones too:
+// docs/feature-levels.md lists what a converted backup loses that an operator must deal with. A backup for level 1 or 2 also
+// has these smaller losses:
 //   - It lacks the answers to the steps of a batch, so a retry of that batch is refused as expired_request, and runs nothing.
 //   - A cancelled item becomes a parked one, with its reason.
 //   - The next claim lacks the note of a retry, and whoever edited an item's value counts as its poster.
-//   - results does not report the items that were removed before the backup.
+//   - The command "results" does not report the items that were removed before the backup.
 //
-// A backup for level 1 also lacks an item's posted version and place. The input is then the first version since the key
-// was last deleted, and ready items keep their order.
+// A backup for level 1 also lacks an item's posted version, and its place in the order of posting.
+// The input is then the first version since the key was last deleted, and ready items keep their order.
 
 // Backup is the records of a board, or of all boards, with the digest that they add up to.
 // A Board and a View are backups at the cluster's own feature level.
@@ -55,7 +56,8 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 		cluster = without(backup.level4, cluster)
 	}
 	if level < Level3 {
-		// Without its flag, the credential of a join string would be a token that no older cluster accepts.
+		// Drop the credentials that let a node join. Below level 3 they would lose their flag AdmitsNodes, and become tokens
+		// that no older cluster accepts.
 		cluster.Credentials = slices.DeleteFunc(slices.Clone(cluster.Credentials), (*boardpb.Credential).GetAdmitsNodes)
 		cluster = without(backup.level3, cluster)
 	}
@@ -76,7 +78,7 @@ type olderBackup struct {
 	level5  *fieldFilter
 	level6  *fieldFilter
 	items   map[string]*level2Items      // by board
-	spared  map[keyOfBoard][]wholeRecord // oldest first
+	spared  map[keyOfBoard][]wholeRecord // versions that left a key's history but that an item still needs; oldest first
 	sum     Sum
 	applied uint64 // set if the source is a View
 }
@@ -92,6 +94,8 @@ func newOlderBackup(v *View, source Backup, level uint32, boards ...*published) 
 		level5: newFieldFilter(isLevel5Field), level6: newFieldFilter(isLevel6Field),
 		items: map[string]*level2Items{}, spared: map[keyOfBoard][]wholeRecord{}, sum: sumOf(digest[:])}
 	var e encoder
+	// account corrects the digest for one record. header is the record, perhaps without its large value. whole reads that
+	// value from disk, so it is called only if the record changes.
 	account := func(header *boardpb.SnapshotRecord, whole wholeRecord) error {
 		converted, err := b.convert(header)
 		if err != nil || converted == header {
@@ -118,9 +122,11 @@ func newOlderBackup(v *View, source Backup, level uint32, boards ...*published) 
 	return b, nil
 }
 
-// convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
+// convert returns r if it needs no change, nil if it is left out, and otherwise a copy. It goes down one level after the
+// other, and returns as soon as it reaches b.level.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
-	if r.GetAttemptLog().GetLost() != nil { // what was charged for the lost attempt stays in the sum of the budget
+	// Leave out the log of an attempt that crashed or timed out. What was charged for it stays in the sum of its budget.
+	if r.GetAttemptLog().GetLost() != nil {
 		return nil, nil
 	}
 	if r.GetTrigger().GetSchedule() != nil {
@@ -129,7 +135,9 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if key := cmp.Or(r.GetJobWait().GetKey(), r.GetAwaited().GetKey()); key != "" {
 		return nil, fmt.Errorf("board %s has a job with waits or children (%s)", r.Board, key)
 	}
-	if r.GetFollowUp().GetKind() > stepsLeft { // without waits it has nothing left to do
+	// A follow-up is a record of unfinished work. The kinds after stepsLeft serve the waits of jobs. A board with such waits
+	// cannot be converted (see above), so these follow-ups have nothing left to do.
+	if r.GetFollowUp().GetKind() > stepsLeft {
 		return nil, nil
 	}
 	if r = without(b.level6, r); b.level >= Level5 {
@@ -182,6 +190,7 @@ func isLeftOutBelowLevel5(r *boardpb.SnapshotRecord) bool {
 	if isOfLineage || isOfQueue || isOfWorker {
 		return true
 	}
+	// The kinds of follow-up after triggersLeft, and triggers on stalls, are newer than level 4.
 	return r.GetFollowUp().GetKind() > triggersLeft || r.GetTrigger().GetEvent() == onStalled
 }
 
@@ -216,7 +225,9 @@ func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 			return each(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Digest{Digest: &boardpb.DigestAt{Index: b.applied, Digest: digest[:]}}})
 		case *boardpb.SnapshotRecord_Spared:
 			if b.level < Level3 {
-				return nil // it went before the history of its key
+				// These levels have no spared versions. The case below exports each as a plain entry, just before the history
+				// of its key.
+				return nil
 			}
 		case *boardpb.SnapshotRecord_Entry:
 			if at := (keyOfBoard{r.Board, v.Entry.Key}); at != last {
@@ -261,7 +272,7 @@ func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
 	return Sum{}
 }
 
-// sumOfHead hashes a head as its reader will, on a board of its own.
+// sumOfHead hashes a board's head record as the reader of the backup will: it loads the head into an empty board.
 func sumOfHead(h *boardpb.BoardHead) Sum {
 	l := NewLoader()
 	if l.loadHead(h) != nil {

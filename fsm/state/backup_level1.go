@@ -17,8 +17,9 @@ func (b *Board) Level1() (Backup, error) { return b.BackupAt(1) }
 // Level1 is BackupAt for feature level 1.
 func (v *View) Level1() (Backup, *boardpb.ClusterRecord, error) { return v.BackupAt(1) }
 
-// runningDelay names an item that a restore at level 1 would hand out early, or returns "". A delay in an item's
-// history does no harm.
+// runningDelay describes an item that was posted with a delay which has not ended, because a restore at level 1 would hand it
+// out early. For any other record it returns "". Only the item's newest state matters, since a delay in its history does no
+// harm.
 func runningDelay(v *View, r *boardpb.SnapshotRecord) string {
 	l := r.GetLease()
 	isFirstDelay := l.GetDelayMs() > 0 && isDelayed(l) && l.Attempts == 0
@@ -28,7 +29,8 @@ func runningDelay(v *View, r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
-// level2Feature names what a record holds that a user asked for and level 1 cannot express, or returns "".
+// level2Feature returns the name of a feature that the record uses and level 1 cannot express, or "". Only features that a
+// user asked for count. Mere bookkeeping is dropped by stripLevel2.
 func level2Feature(r *boardpb.SnapshotRecord) string {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Head:
@@ -48,7 +50,8 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 		if v.Posted.Archived != nil {
 			return fmt.Sprintf("archived messages (msg:%d)", v.Posted.Message.Sequence)
 		}
-	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Event: // too many for reflection
+	// Level 1 has these kinds too. They are too numerous for the slow check by reflection below.
+	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Event:
 	default:
 		if arm := r.ProtoReflect().WhichOneof(recordArms); isLevel2Field(arm) {
 			return string(arm.Name()) + " records"
@@ -57,16 +60,18 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
-// stripLevel2 returns r if it has no bookkeeping of level 2, nil if it has nothing else, and otherwise a copy
-// without it. It never changes r, whose contents belong to the live state. Leases and entries are most of
-// a board, so it inspects them without reflection.
+// stripLevel2 removes the bookkeeping of level 2 from a record. It returns r if there is none, nil if the record consists of
+// nothing else, and otherwise a copy. It never changes r, whose contents belong to the live state. Leases and entries are most
+// of a board, so it inspects them without reflection.
 func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:
 		if v.Entry.Appended || v.Entry.Keep {
 			r = proto.CloneOf(r)
 			e := r.GetEntry()
-			if e.Keep { // without the mark, a later purge would take the key with its item
+			// Keep says that the key outlives the item that it was written for. Level 1 lacks Keep, so cut the link to the
+			// item. Otherwise a later purge of the item would remove the key too.
+			if e.Keep {
 				e.ForClaim = nil
 			}
 			e.Appended, e.Keep = false, false

@@ -12,16 +12,18 @@ import (
 // level2BoardBytes is the highest max_board_bytes below feature level 3, where no memory budget guards the nodes.
 const level2BoardBytes = 1 << 30
 
-// level3Feature names what a record holds that a user asked for and level 2 cannot express, or returns "".
-// A new setting or kind of record counts as that until stripLevel3 has a case for it.
+// level3Feature returns the name of a feature that the record uses and level 2 cannot express, or "". Only features that a
+// user asked for count. Any setting or kind of record of level 3 counts as such a feature, unless stripLevel3 has a case for
+// it.
 func level3Feature(r *boardpb.SnapshotRecord) string {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Head:
 		if hasField(v.Head.GetSettings().ProtoReflect(), isLevel3Field) {
 			return "settings of feature level 3"
 		}
-	case *boardpb.SnapshotRecord_Spared, *boardpb.SnapshotRecord_Removed, *boardpb.SnapshotRecord_QueueRule:
-	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Lease, *boardpb.SnapshotRecord_Event: // too many for reflection
+	case *boardpb.SnapshotRecord_Spared, *boardpb.SnapshotRecord_Removed, *boardpb.SnapshotRecord_QueueRule: // see stripLevel3
+	// Level 2 has these kinds too. They are too numerous for the slow check by reflection below.
+	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Lease, *boardpb.SnapshotRecord_Event:
 	default:
 		if arm := r.ProtoReflect().WhichOneof(recordArms); isLevel3Field(arm) {
 			return string(arm.Name()) + " records"
@@ -30,13 +32,15 @@ func level3Feature(r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
-// stripLevel3 returns r if it has nothing of level 3, nil if it has nothing else, and otherwise a copy without
-// the fields that firstLevel3Field lists. It never changes r, whose contents belong to the live state.
+// stripLevel3 returns r if it has nothing of level 3, and nil if the whole record belongs to level 3. Otherwise it returns a
+// copy without the fields that firstLevel3Field lists. It never changes r, whose contents belong to the live state.
 func stripLevel3(level3 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Removed, *boardpb.SnapshotRecord_QueueRule:
 		return nil
-	case *boardpb.SnapshotRecord_Spared: // it is older than the history of its key, and counts the same bytes
+	// A spared record is a version that has left its key's history, but that an item still needs. It can become a plain entry,
+	// because it is older than the rest of that history, and counts for the same bytes.
+	case *boardpb.SnapshotRecord_Spared:
 		r = &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Entry{Entry: v.Spared}}
 	case *boardpb.SnapshotRecord_Head:
 		if v.Head.GetSettings().GetMaxBoardBytes() > level2BoardBytes {
@@ -54,6 +58,8 @@ type fieldFilter struct {
 	leads map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor // by message: its fields that match, or can hold one that does
 }
 
+// newFieldFilter makes two passes. The first goes down from SnapshotRecord through all message types. It finds the fields that
+// match, and notes for each type the fields that hold it. The second goes back up from the matches, and fills leads.
 func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 	f := &fieldFilter{is: is, leads: map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}}
 	holders := map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}
@@ -79,7 +85,7 @@ func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 	return f
 }
 
-// each visits the fields that m sets, with the message that has each.
+// each visits the matching fields that are set in m, at any depth. It passes each field with the message that has it.
 func (f *fieldFilter) each(m protoreflect.Message, visit func(protoreflect.Message, protoreflect.FieldDescriptor)) {
 	for _, d := range f.leads[m.Descriptor()] {
 		switch {
@@ -106,18 +112,18 @@ func without[M proto.Message](f *fieldFilter, m M) M {
 	return m
 }
 
-// isOfPathLock tells the records that only a board with locks on paths has.
+// isOfPathLock tells whether a record is a lock on a path, or a wait for one.
 func isOfPathLock(r *boardpb.SnapshotRecord) bool {
 	return IsPathLock(r.GetLease().GetKey()) || r.GetWait().GetLock() != nil
 }
 
-// withoutPathLocks converts a record of a board for a backup of feature level 2. A restore ends every lock
-// anyway. It returns r if that needs no change, nil if it is left out, and otherwise a copy.
+// withoutPathLocks removes the locks on paths from a record, for a backup of feature level 2. That loses nothing, because a
+// restore ends every lock anyway. It returns r if r needs no change, nil if r is left out, and otherwise a copy.
 func withoutPathLocks(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch {
 	case isOfPathLock(r):
 		return nil
-	case treesOf(b).locks == nil:
+	case treesOf(b).locks == nil: // the board has no locks, so no count below needs correcting
 	case r.GetHead() != nil:
 		r = proto.CloneOf(r)
 		b.PathLocks("", func(l *boardpb.Lease) bool {

@@ -8,12 +8,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// level2Items converts the items of one board for a backup of feature level 2, which knows no cancelling, assignees,
-// after or edited needs. A cancelled item becomes a parked one. So does an item that level 2 would hand out too early
-// or to the wrong name, and its reason says why.
+// level2Items converts the items of one board for a backup of feature level 2. That level has no cancelled items, no
+// assignees, no "after" lists, and no edits of an item's needs. A cancelled item becomes a parked one. So does an item that
+// level 2 would hand out too early or to the wrong name, and its reason says why.
 type level2Items struct {
 	board      *Board
-	afterBytes uint64         // what the lists of after count for, which are left out
+	afterBytes uint64         // the bytes of all "after" lists, which the backup leaves out
 	dependents map[string]int // by key: how many more dependents an item has by the rules of level 2
 }
 
@@ -46,7 +46,8 @@ func (c *level2Items) eachNeed(l *boardpb.Lease, each func(need *boardpb.Lease, 
 	}
 }
 
-// convert returns r if it needs no change, and otherwise a copy. stripLevel3 then takes the fields away.
+// convert returns r if it needs no change, and otherwise a copy. The caller then removes the fields of level 3 with
+// stripLevel3.
 func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	if r.GetHead() != nil && c.afterBytes > 0 {
 		r = proto.CloneOf(r)
@@ -64,11 +65,12 @@ func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord
 	if len(l.After) > 0 {
 		lost = append(lost, "it came after "+strings.Join(l.After, ", "))
 	}
-	if c.board.Lease(l.Key).Rev == l.Rev { // only the newest state has to add up
+	// A backup also has earlier states of a lease. Only in the newest must the counts agree with the other items.
+	if c.board.Lease(l.Key).Rev == l.Rev {
 		next.Dependents = uint32(int(l.Dependents) + c.dependents[l.Key])
 		c.eachNeed(l, func(need *boardpb.Lease, atLevel3, atLevel2 bool) {
 			switch {
-			case isDone(need) || atLevel2 == atLevel3:
+			case isDone(need) || atLevel2 == atLevel3: // both levels arrive at the same Unmet
 			case atLevel2:
 				next.Unmet++
 			default:

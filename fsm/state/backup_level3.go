@@ -8,8 +8,8 @@ import (
 
 // This file converts the records of a backup from feature level 4 down to level 3. See backup.go.
 
-// stripLevel4 returns r if it has nothing of level 4, nil if it has nothing else, and otherwise a copy without
-// the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
+// stripLevel4 returns r if it has nothing of level 4, and nil if the whole record belongs to level 4. Otherwise it returns a
+// copy without the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
 func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	if isLeftOutBelowLevel4(r) {
 		return nil
@@ -29,7 +29,7 @@ func isLeftOutBelowLevel4(r *boardpb.SnapshotRecord) bool {
 	case r.GetTrigger() != nil, r.GetFiring() != nil: // triggers
 	case r.GetUpload() != nil, r.GetStoredFile() != nil: // attachments
 	case r.GetAttemptLog() != nil, r.GetItemCounts() != nil, r.GetFailureStreak() != nil, isAttemptPosition(r): // what attempts leave behind
-	case r.GetItemReview() != nil, r.GetPointer() != nil: // landing
+	case r.GetItemReview() != nil, r.GetPointer() != nil: // reviews of results, and pointers
 	case r.GetSteered() != nil: // the counts of a cancel, retry or edit
 	default:
 		return false

@@ -27,7 +27,8 @@ func (t *Tally) loader() *Loader {
 // Take adds one record to the digest of its board.
 func (t *Tally) Take(r *boardpb.SnapshotRecord) (err error) {
 	defer func() {
-		if cause := recover(); cause != nil { // a file's checksum comes after its records
+		// A backup file's checksum comes after its records. So a damaged record can get here unchecked, and cause a panic.
+		if cause := recover(); cause != nil {
 			err = fmt.Errorf("a record is incomplete: %v", cause)
 		}
 	}()
@@ -74,7 +75,7 @@ func (t *Tally) Digest(name string) [16]byte {
 	return b.sum.plus(b.headSum()).Bytes()
 }
 
-// Check proves that the records are all of the snapshot with this header.
+// Check verifies that the records given to Take are the whole snapshot with this header, by comparing their digests.
 func (t *Tally) Check(h *boardpb.SnapshotHeader) error {
 	if h.Cluster == nil {
 		return errors.New("the snapshot has no cluster record")

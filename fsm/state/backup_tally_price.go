@@ -10,7 +10,7 @@ import (
 // it errs on the low side.
 type savedPrice struct {
 	records  int // their fixed prices
-	discount int // under a disk budget
+	discount int // what is taken off those prices if the cluster has a disk budget
 	bytes    uint64
 	large    values.Totals
 
@@ -30,7 +30,9 @@ func (p *savedPrice) take(r *boardpb.SnapshotRecord) {
 		if v.Entry.Key != p.entryKey {
 			p.entryKey = v.Entry.Key
 			p.records += keyMemory
-		} else if v.Entry.Generation > 0 { // a result has replaced an input; the items of a list replace nothing
+			// This is a further version of the same key. If it was written under a lease, it is a result that has pushed an item's
+			// input into the history. Values that are appended to a list replace nothing.
+		} else if v.Entry.Generation > 0 {
 			p.records += historyMemory
 		}
 	case *boardpb.SnapshotRecord_Spared:
@@ -55,23 +57,25 @@ func (p *savedPrice) take(r *boardpb.SnapshotRecord) {
 // eventNumbersBytes is the least that an event takes beside its texts.
 const eventNumbersBytes = 32
 
+// endLease adds the price of p.lease, once all states of that lease have been taken.
 func (p *savedPrice) endLease() {
 	p.records += leaseMemory + historyMemory*p.earlierStates
 	if len(p.lease.Previous) > 1 {
 		p.records += retryMemory * (1 + p.earlierStates)
 	}
 	switch {
-	case !p.lease.Posted:
+	case !p.lease.Posted: // the key is a lock and not an item
 	case !isDone(p.lease):
 		p.records += finishMemory
 		p.discount += unfinishedDiscount
-	case len(p.lease.Previous) == 1:
+	case len(p.lease.Previous) == 1: // the item was done at its first attempt
 		p.discount += discountOfDone(p.lease, min(p.earlierStates, statesAtBudget))
 	}
 	p.lease, p.earlierStates = nil, 0
 }
 
-// Memory estimates what a board whose records it has taken would count against the memory budget of a cluster.
+// Memory estimates what the named board would count against the memory budget of the cluster c. Take must have seen all
+// records of that board.
 func (t *Tally) Memory(name string, c *boardpb.ClusterRecord) uint64 {
 	p, target := *t.taken.prices[name], State{diskBudget: DiskBudgetOf(c).Bytes}
 	if p.lease != nil {

@@ -25,9 +25,9 @@ func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
 
 // NewBoardSettings are the settings of a board that is made without any at a feature level.
 //
-// From level 3 on, each namespace such as claims/* has a twin, claims/*/**, for the keys nested below it. The twins
-// are namespaces of their own, at the end of the table, so that a program which names claims/* or relies on its
-// position finds what it always found.
+// From level 3 on, each namespace such as claims/* has a twin, claims/*/**, for the keys nested below it. The twins are
+// namespaces of their own, at the end of the table. So nothing changes for a program that refers to claims/* by its pattern or
+// by its position in the table.
 func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 	settings := DefaultSettings()
 	if level < Level3 {

@@ -11,10 +11,10 @@ import (
 // longBodyBytes is the size beyond which a body counts as long. It is a rule of feature level 6.
 const longBodyBytes = 1024
 
-// bodyChecksums replaces SHA-256 for a long body, whose values would otherwise pass through SHA-256 twice: here and for
-// the digest. It only has to notice a caller that reuses the identity of a request by mistake. Whoever forges a collision
-// gets the first answer instead of a refusal, and changes nothing. Two different CRCs give 64 check bits, and processors
-// have instructions for both.
+// bodyChecksums replaces SHA-256 for a long body. Its values would otherwise pass through SHA-256 twice: here, and for the
+// digest of the state. The hash only has to notice a caller that reuses the identity of a request by mistake. Whoever forges a
+// collision gets the answer to the first request instead of a refusal, and changes nothing. Two different CRCs give 64 check
+// bits, and processors have instructions for both.
 func bodyChecksums(body []byte) (sums [16]byte) {
 	binary.BigEndian.PutUint32(sums[0:], crc32.ChecksumIEEE(body))
 	binary.BigEndian.PutUint32(sums[4:], crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))

@@ -11,7 +11,8 @@ import (
 // A defined type has the fields of a container but not its methods, so the state holds only the types below.
 // Each forwards the methods that the state needs.
 
-// stringSet is not defined from btree.Set, whose only field would expose a Map.
+// stringSet is defined from btree.Map and not from btree.Set. A Set has a Map as its only field, so the methods of Map would
+// be reachable again.
 type stringSet btree.Map[string, struct{}]
 
 func (c *stringSet) Len() int          { return (*btree.Map[string, struct{}])(c).Len() }

@@ -61,6 +61,7 @@ func (b encoding) flag(v bool) encoding {
 	return append(b, 0)
 }
 
+// i64 uses the zigzag encoding, which keeps small negative numbers short.
 func (b encoding) i64(v int64) encoding    { return b.u64(uint64(v<<1 ^ v>>63)) }
 func (b encoding) bytes(s []byte) encoding { return append(b.u64(uint64(len(s))), s...) }
 

@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Every report of a job hashes an AttemptLog or an ItemCounts. For speed, these two have encoders that are written out
-// field by field. A test checks that they give the same bytes as encoder.message, which uses reflection.
+// Whenever a worker reports on a job, the state hashes an AttemptLog or an ItemCounts for its digest. For speed, these two
+// have encoders that are written out field by field. The numbers are those of the protobuf fields, and a 0 ends a message. A
+// test checks that the encoders give the same bytes as encoder.message, which uses reflection.
 
 func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 	e.start('a', board)

@@ -16,6 +16,7 @@ func (p *published) outline(each func(r *boardpb.SnapshotRecord, whole wholeReco
 	out := &exporter{board: p.name, each: func(r *boardpb.SnapshotRecord) error {
 		return each(r, func() *boardpb.SnapshotRecord { return r })
 	}}
+	// putApart visits a record whose value may be on disk. header is the record without that value.
 	putApart := func(field protoreflect.Name, header proto.Message, whole func() proto.Message) bool {
 		out.err = each(p.record(field, header), func() *boardpb.SnapshotRecord { return p.record(field, whole()) })
 		return out.err == nil

@@ -39,22 +39,26 @@ func partsWithout(s *boardpb.FileSeen, f *boardpb.File) []*boardpb.FilePart {
 	return slices.DeleteFunc(slices.Clone(s.GetParts()), func(p *boardpb.FilePart) bool { return p.File == f.Number })
 }
 
-// ChangedSince bounds the bytes of a file that differ from an earlier version. They are all its bytes if the
-// history does not reach that far. A removal has from == to, and changed is false if the file was only moved.
+// ChangedSince returns a range of bytes that contains all that has changed in a file since an earlier version. The range is
+// the whole file if the history does not reach that far. If text was only removed, from == to. changed is false if the file
+// was only moved.
 func (x *Txn) ChangedSince(f *boardpb.File, version uint64) (from, to int, changed bool) {
 	h, size := &x.head.files, len(f.Text)
+	// The loop goes back through the changes, newest first. size is the file's length at that point of the history. from and
+	// tail are how many bytes at its start and at its end no change has touched.
 	from, tail := size, size
 	for n := h.nextChange; version > 0 && n > h.oldestChange && h.nextChange-n < maxChangesBack; n-- {
 		c, _ := lookup(x, fileChangeTable, revKey(n-1, ""))
 		if c.GetFile() != f.Number {
 			continue
 		}
-		if c.At > uint64(size) || len(c.Added) > size-int(c.At) { // only in a board that was brought from outside
+		if c.At > uint64(size) || len(c.Added) > size-int(c.At) { // the change does not fit the text, as only an imported board can have it
 			break
 		}
 		if at := int(c.At); len(c.Added)+len(c.Removed) > 0 {
 			tail, size, changed = min(tail, size-at-len(c.Added)), size-len(c.Added)+len(c.Removed), true
-			if len(c.Removed) == 0 && len(c.Added) > 1 && c.Added[0] == '\n' { // it leaves the line before it as it was
+			// An insertion that begins with a newline leaves the line before it as it was.
+			if len(c.Removed) == 0 && len(c.Added) > 1 && c.Added[0] == '\n' {
 				at++
 			}
 			from = min(from, at)

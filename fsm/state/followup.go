@@ -18,13 +18,15 @@ import (
 //
 // Other boards go on between the log entries of such a change. On its own board:
 //   - Renewals, completions, failures, plain posts and writes outside the queue go on.
-//   - Claims of items, waits of jobs, steering, queue open and finish, purges, deletions of items and results, and posts with --needs, --after or --child
-//     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
-//   - Claims that already wait keep their places, and are served when the change has ended. During steering, so are requests for locks.
+//   - These calls wait: claims of items, waits of jobs, steering (cancel, retry and edit), opening and finishing a queue, purges,
+//     deletions of items and results, posts with --needs, --after or --child, forking, closing, and changing settings.
+//     A call that times out meanwhile answers unavailable, and has done nothing.
+//   - Claims that already wait keep their places, and are served when the change has ended. During steering, the same
+//     holds for requests for locks.
 //   - A claim that follows a completion in one command or batch gets nothing, and the worker claims again. A batch says so
 //     with the field answer_full.
 //   - Reads of the queue wait for up to a second, and then show how far the change has got.
-//   - keep_done removes nothing.
+//   - The setting keep_done removes no done items.
 
 var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: by kind and key, which is the order in which they run
 
@@ -45,7 +47,8 @@ const (
 	waitsLeft     = boardpb.FollowUp_KIND_JOB_WAITS
 )
 
-// A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
+// One commit advances many follow-ups, by a few items each. The follow-ups often touch the same items, and the commit then
+// stores each item only once.
 const (
 	followUpsPerCommit = 256
 	itemsPerCommit     = 128
@@ -92,7 +95,8 @@ func (s *State) UnsettledBoards() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.unsettled)), s.AwaitsCaller)
 }
 
-// waitsToSettle keeps the waits of an unsettled board from timing out, since their items may not be unblocked yet.
+// waitsToSettle tells whether a deadline is the timeout of a wait on an unsettled board. Such a wait must not time out, since
+// a follow-up may be about to unblock its item.
 func (s *State) waitsToSettle(d Deadline) bool { return d.Kind == DeadlineWait && s.unsettled[d.Board] }
 
 // AnyUnsettled tells whether any board has follow-ups.
@@ -116,7 +120,7 @@ func (x *Txn) followUp(kind boardpb.FollowUp_Kind, key string) *boardpb.FollowUp
 
 func (x *Txn) putFollowUp(f *boardpb.FollowUp) {
 	x.s.budget.Spend(3 * budget.Read)
-	f.Key = strings.Clone(f.Key) // it must not keep the record that it was read from
+	f.Key = strings.Clone(f.Key) // clone, or the key would keep its whole source record in memory
 	followUpTable.put(x, idOfFollowUp(f), f, false)
 }
 
@@ -134,18 +138,19 @@ func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Matched: f.Matched, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos, Recheck: f.Recheck})
 }
 
-// AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the work budget is spent. The Txn
-// must be new, and no cancel, retry or edit may be running.
+// AdvanceFollowUps does some of the work of the board's follow-ups, and at least one item even if the work budget is spent. It
+// takes only follow-ups of one kind, the first in the table. The Txn must be new, and no cancel, retry or edit may be running.
 func (x *Txn) AdvanceFollowUps() {
 	var advancing []*boardpb.FollowUp
 	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		if len(advancing) > 0 && r.newest().Kind != advancing[0].Kind {
 			return false
 		}
-		if r.newest().Kind != triggersLeft { // it comes after all others
+		if r.newest().Kind != triggersLeft { // package trigger advances that kind, after all others
 			advancing = append(advancing, r.newest())
 		}
-		return len(advancing) < followUpsPerCommit && r.newest().Kind <= triggersLeft // the later kinds go one at a time
+		// Of a kind that is numbered after triggersLeft, a commit takes only one follow-up.
+		return len(advancing) < followUpsPerCommit && r.newest().Kind <= triggersLeft
 	})
 	switch x.settling = true; advancing[0].Kind {
 	case countLeft:
@@ -186,14 +191,17 @@ func (x *Txn) AdvanceFollowUps() {
 		default:
 			x.advanceLost(f, &changed)
 		}
-		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft { // these two go on with the items that the budget has paid for
+		// Follow-ups of the kinds unmetLeft and lostLeft go on even if the budget is spent. They can still update the items
+		// that are in changed already, which cost nothing more.
+		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft {
 			break
 		}
 	}
 	changed.put()
 }
 
-// changeRev is the rev of a change of status. A follow-up has no event that would take a new one.
+// changeRev is the rev to record when an item's status changes. A commit of follow-ups emits no event, and so gets no new rev.
+// It uses the board's current one.
 func (x *Txn) changeRev() uint64 {
 	if x.settling {
 		return x.Head()
@@ -201,8 +209,8 @@ func (x *Txn) changeRev() uint64 {
 	return x.Rev()
 }
 
-// walkKeys calls each for the keys that an index has under a head, starting at from, until each returns false.
-// It returns the key that each has refused, or "" at the end.
+// walkKeys walks an index whose elements are pairs of the form head + "\x00" + key. It calls each for the keys of one head,
+// starting at from. It returns the first key for which each returned false, or "" if it reached the end.
 func (x *Txn) walkKeys(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
@@ -215,13 +223,14 @@ func (x *Txn) walkKeys(pairs *stringSet, head, from string, each func(key string
 	return next
 }
 
-// changePrice is how much of the work budget it costs to store an item with its needs and its after.
+// changePrice is how much of the work budget it costs to store an item, including its lists Needs and After.
 func changePrice(l *boardpb.Lease) int {
 	return budget.Change + len(l.GetNeeds()) + 3*budget.Read*len(l.GetAfter())
 }
 
-// affords tells whether this commit can change all the items that visit shows, of which there are atLeast or more.
-// If it can, it has charged the work budget for them.
+// affords tells whether this commit can change all the items that visit yields. atLeast is a lower bound on their number. If
+// the commit can, affords has charged the work budget for them. A cancel, retry or edit (x.steering) always leaves such
+// changes to a follow-up.
 func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) bool {
 	left, price := x.s.budget.Left(), 0
 	if x.steering || atLeast*budget.Change > left {
@@ -279,6 +288,7 @@ func (c *leaseEdits) put() {
 	}
 }
 
+// followUps checks the follow-ups of a board that was loaded.
 func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()

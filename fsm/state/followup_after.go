@@ -7,9 +7,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An item can come after a pattern, and is then a follower of that pattern (see queue_after.go). This file has the
-// follow-ups for two tasks that may not fit into one log entry: counting the items of a new pattern, and blocking or
-// unblocking its followers.
+// An item can wait until all items of a pattern have ended. The pattern is then an entry of the item's After list, and the
+// item is a follower of that entry (see queue_after.go). An afterGroup counts the items that one entry covers. A follow-up is
+// a stored record of work that later commits must finish. This file has the follow-ups for two tasks that may not fit into one
+// log entry: counting the items of a new pattern, and blocking or unblocking its followers.
 
 // newGroup counts the items of a pattern that has no follower yet. If they are too many, it leaves that to a follow-up.
 func (x *Txn) newGroup(p Pattern) *afterGroup {
@@ -21,17 +22,20 @@ func (x *Txn) newGroup(p Pattern) *afterGroup {
 		}
 		return 0
 	})
-	if g.partial = next != ""; g.partial { // it starts again, in order to share one pass with other new groups
+	// If the budget ran out, the follow-up counts from the start again, so that it can share one pass with other new groups.
+	if g.partial = next != ""; g.partial {
 		g.counts = afterCounts{}
 		x.putFollowUp(&boardpb.FollowUp{Kind: countLeft, Key: p.text, From: p.Prefix()})
 	}
 	return g
 }
 
-// countFrom adds the items under a prefix to the groups that match shows, until the work budget is spent. match returns
-// how much work it has done. The result is the key to go on with, or "" at the end.
+// countFrom walks the items under a prefix, starting at from, until the work budget is spent. For each key, match must call
+// back with the groups that the item counts in, and return how much work it has done. countFrom returns the key to go on with,
+// or "" at the end.
 func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*afterGroup)) int) (next string) {
 	var at *Record[storedLease]
+	// An item is decoded into l only when its first group needs it.
 	l, unread := new(boardpb.Lease), false
 	count := func(g *afterGroup) {
 		if unread {
@@ -88,8 +92,9 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 	}
 }
 
-// postponesFollowers leaves the followers of an entry to a follow-up if this commit cannot afford to update them, and
-// tells whether it has. matched says that they no longer wait for a first item to match the entry.
+// postponesFollowers leaves the followers of an entry to a follow-up if this commit cannot afford to update them, and tells
+// whether it has. A follower of a pattern also waits until the pattern has had at least one item. matched says that this wait
+// is over.
 func (x *Txn) postponesFollowers(entry string, matched bool) bool {
 	if !x.AtLevel(Level4) {
 		return false
@@ -102,7 +107,8 @@ func (x *Txn) postponesFollowers(entry string, matched bool) bool {
 	return true
 }
 
-// postponeFollowers starts with the first follower again, because to look at one twice does no harm.
+// postponeFollowers stores the follow-up for the followers of an entry. If one is under way, it starts again at the first
+// follower, because updating a follower twice does no harm.
 func (x *Txn) postponeFollowers(entry string, matched bool) {
 	old := x.followUp(followersLeft, entry)
 	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Matched: matched || old.GetMatched(), Recheck: old.GetRecheck()})
@@ -120,12 +126,14 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 		taken++
 		l := x.Lease(key)
 		x.s.budget.Spend(changePrice(l))
+		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger post into the pattern.
 		if x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched)); f.Recheck {
 			x.seekFeeder(key)
 		}
 		return true
 	})
-	if f.Recheck || !x.followUp(followersLeft, f.Key).GetRecheck() { // otherwise it has just begun again
+	// If Recheck was turned on during the walk above, the follow-up has been restarted, and must stay at its start.
+	if f.Recheck || !x.followUp(followersLeft, f.Key).GetRecheck() {
 		x.resumeAt(f, next)
 	}
 }

@@ -7,13 +7,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An item counts its unmet prerequisites, and each prerequisite counts its dependents (see queue_needs.go). This file has
-// the follow-ups that correct those counts when one log entry cannot reach all the items.
+// An item counts its unmet prerequisites, and each prerequisite counts its dependents (see queue_needs.go). When one log entry
+// cannot reach all the items, it stores a follow-up: a record of the work that later commits must finish. This file has the
+// follow-ups that correct those counts.
 
 // hasStaleCount tells whether a dependent still counts a prerequisite as done although it is not, or the reverse. f is the
-// follow-up of that prerequisite, or nil. Its Edges are the starts and ends of the ranges of such dependents.
+// follow-up of that prerequisite, or nil. f.Edges holds the key ranges of such dependents, as a sorted list: start, end,
+// start, and so on. A range includes its start but not its end, and the last range may have no end.
 func hasStaleCount(f *boardpb.FollowUp, dependent string) bool {
 	i, found := slices.BinarySearch(f.GetEdges(), dependent)
+	// The key is in a range if it equals a start (an even index), or would be inserted before an end (an odd index).
 	return found == (i%2 == 0)
 }
 
@@ -26,6 +29,7 @@ func (x *Txn) postponesUnmet(l *boardpb.Lease) bool {
 		return false
 	}
 	edges := f.GetEdges()
+	// Removing or adding the lowest key, "", at the front turns every start into an end, and every end into a start.
 	if len(edges) > 0 && edges[0] == "" {
 		edges = edges[1:]
 	} else {
@@ -60,8 +64,9 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	}
 }
 
-// postponesUnlink runs when an item has ended. If this commit cannot afford to update its prerequisites, it leaves them to
-// a follow-up and returns true. A cancel, retry or edit has already counted those links against its own bound.
+// postponesUnlink runs when an item has ended, so that its prerequisites each have one dependent less. If this commit cannot
+// afford to update them, it leaves them to a follow-up and returns true. A cancel, retry or edit (x.steering) never postpones
+// this, because it has already counted these updates against its own limit.
 func (x *Txn) postponesUnlink(old *boardpb.Lease) bool {
 	if x.steering || len(old.Needs)*budget.Change <= x.s.budget.Left() || x.followUp(unlinkLeft, old.Key) != nil {
 		return false
@@ -80,14 +85,15 @@ func (x *Txn) advanceUnlink(f *boardpb.FollowUp, changed *leaseEdits) {
 	x.endFollowUp(f)
 }
 
-// noteLost runs when an item goes. Unless it was done, the done and cancelled items that need it must remember that,
-// or a retry would take its absence for success.
+// noteLost runs when an item is removed. If the item was not done, the done and cancelled items that need it must remember
+// that. Otherwise a retry of one of them would take the missing prerequisite for a finished one.
 func (x *Txn) noteLost(old *boardpb.Lease) {
 	wasUnfinished := old.GetPosted() && !isDone(old)
 	if !wasUnfinished || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
 		return
 	}
-	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) { // this Txn may have ended the dependents in neededBy
+	// onceNeededBy has the done and cancelled dependents. neededBy has the others, which this Txn may have just ended.
+	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: lostLeft, Key: old.Key, PostedPos: old.PostedPos, RemovedPos: x.NextQueuePos()})
 	}
 }
@@ -100,7 +106,8 @@ func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
 		l := changed.of(key)
 		// An item records only one lost need. Another may take its place if the recorded one is a prerequisite again.
 		mayRecord := l.LostNeed == 0 || IsPrerequisite(x.Lease(l.Needs[l.LostNeed-1]), l)
-		neededThisItem := f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos // and not another one under the same key
+		// The dependent got its needs while the removed item existed, so it did not mean another item with the same key.
+		neededThisItem := f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos
 		if mayRecord && neededThisItem {
 			l.LostNeed = uint32(slices.Index(l.Needs, f.Key) + 1)
 		}

@@ -6,16 +6,18 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// To steer is to cancel, retry or edit items. Such a command runs in rounds of one commit each. If one round does not
-// finish it, the board stores the next round as a follow-up, which package steer advances. The caller fetches the
-// counts of changed items from a record of their own, which may outlast the command.
+// To steer is to cancel, retry or edit items. Such a command runs in rounds of one commit each. If one round does not finish
+// it, the board stores the next round as a follow-up (a record of unfinished work), which package steer advances. A separate
+// record, Steered, counts the items that the command has changed. It may outlast the command, so that the caller can still
+// fetch the counts.
 
 var steeredTable = new(plainTable[*boardpb.Steered]) // constant: by id
 
 // maxSteered bounds the records of counts that callers have not fetched.
 const maxSteered = 64
 
-// callerWaitMs is how long claims wait for a round that only its caller can send, because hooks must see it.
+// callerWaitMs is how long the board, and so every claim, waits for a command's caller to send the next round. The board
+// cannot run a round by itself if hooks (the operator's programs that check writes) must see that round.
 const callerWaitMs = 5000
 
 func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
@@ -28,7 +30,7 @@ func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
 // selects by the statuses that the items had before its first round.
 func (x *Txn) Steer() { x.steering = true }
 
-// Steering is the next round of the command that a board carries on with, or nil. Callers must not change it.
+// Steering returns the next round of the command that is in progress on a board, or nil. Callers must not change it.
 func (s *State) Steering(board string) *boardpb.Command {
 	return s.steering(board).GetCommand()
 }
@@ -54,7 +56,7 @@ func (s *State) steering(board string) *boardpb.FollowUp {
 	return f
 }
 
-// PutSteering stores the next round of a command, or with nil ends the command.
+// PutSteering stores the next round of a command. If next is nil, it ends the command.
 func (x *Txn) PutSteering(next *boardpb.Command) {
 	switch f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); {
 	case next == nil:
@@ -77,12 +79,15 @@ func (x *Txn) Steered(id string) *boardpb.Steered {
 	return v
 }
 
-// PutSteered stores the counts of a command. If there are too many, it drops the oldest, whose caller has gone.
+// PutSteered stores the counts of a command. If the board has too many such records, it drops the oldest, whose caller has
+// presumably gone.
 func (x *Txn) PutSteered(v *boardpb.Steered) {
 	if v.Rev = x.Head(); x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
 		var oldest *boardpb.Steered
 		steeredTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Steered]) bool {
-			if isOlder := oldest == nil || r.newest().Rev < oldest.Rev; isOlder && !strings.HasPrefix(v.Id, r.newest().Id) { // not the one that v is moved from
+			// v may be a copy of another record, stored under that record's id plus a suffix. That other record must not be
+			// dropped.
+			if isOlder := oldest == nil || r.newest().Rev < oldest.Rev; isOlder && !strings.HasPrefix(v.Id, r.newest().Id) {
 				oldest = r.newest()
 			}
 			return true

@@ -11,11 +11,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// In this file, a job is a long operation, and not a worker's job: a command whose work grows with a board, spread over
-// many log entries. Only its record and its input are replicated: the parts of a restore, the source of a fork as it
-// was, or a paused board. Each node prepares the new board from these in a scratch State that no View shows. The
-// preparation is a coroutine, and each tick of the log resumes it for one step. So it never runs beside a command.
-// One last entry adopts the board.
+// In this file, a job is a long operation, and not a worker's job: a command whose work grows with a board, spread over many
+// log entries. Only the job's record and its input are replicated. The input of a restore is the uploaded parts of the backup.
+// That of a fork is the source board as it was when the fork began. That of a change of settings is the board itself, which is
+// paused meanwhile. Each node prepares the new board from the input, in a scratch State that no View shows. The preparation is
+// a coroutine, and each tick of the log resumes it for one step. So it never runs concurrently with a command. One last log
+// entry puts the new board in place (see Adopt).
 
 var jobTable = new(plainTable[*boardpb.Job]) // constant: one record at most, on the cluster's board
 
@@ -58,41 +59,47 @@ func (s *State) EndJob(r *boardpb.Result) {
 	x.Commit()
 	s.served = append(s.served, Served{ClusterBoard, WaitID(Principal(c.Actor), "", 0, c.IdempotencyKey), r})
 	if o := c.GetBoardSet(); o != nil && s.boards[o.Name].active.Len()+s.holdingsOf(s.boards[o.Name]).Len() > 0 {
-		// Nobody could renew while the board was paused.
+		// The board has active sessions or held leases, which nobody could renew while it was paused. Give them time to do so.
 		s.SetCluster(func(c *boardpb.ClusterRecord) {
 			c.GraceUntilMs = max(c.GraceUntilMs, c.TMs+min(c.GraceMs, PauseGraceMs))
 		})
 	}
 }
 
-// pauseInput keeps expiry away from what the job reads. The parts of a restore are on the cluster's board.
+// pauseInput stops or restarts the deadlines of the board that the job reads, so that nothing expires there meanwhile. For a
+// restore, that is the cluster's board, which holds the parts of the backup.
 func (s *State) pauseInput(paused bool) {
 	switch o := s.Job().GetCommand().GetOp().(type) {
 	case *boardpb.Command_BoardRestore:
 		s.deadlines.pause(ClusterBoard, paused)
 	case *boardpb.Command_BoardSet:
-		s.sortGrants() // a copy of the board takes its place
+		// Sort the deadlines of recent grants in first, because a copy of the board will replace this one.
+		s.sortGrants()
 		s.deadlines.pause(o.BoardSet.Name, paused)
 		s.delays.pause(o.BoardSet.Name, paused)
 		s.usedUpRates.pause(o.BoardSet.Name, paused)
 	}
 }
 
-// Paused tells whether a board must not change, because the job indexes it for other namespaces.
+// Paused tells whether a board must not change, because the job is rebuilding its indexes for a new set of namespaces.
 func (s *State) Paused(board string) bool { return s.delays.paused[board] }
 
 // IsLarge tells whether work on a whole board must be a job.
 func (s *State) IsLarge(board string) bool {
 	if s.forkSource != nil && s.forkSource.name == board {
-		return true // even if it has shrunk since, or the fork's last step would copy what is left now
+		// The source of a running fork stays large even if it has shrunk since. Otherwise the fork's last step would treat it
+		// as a small board, and copy what is left of it now.
+		return true
 	}
 	b := s.boards[board]
-	uncounted := entryTable.on(b).len() + floorTable.on(b).len() // tombstones and floors have no live bytes
+	// Some records are not in liveBytes: the tombstones of deleted keys, and the floors from which a fork's keys count their
+	// versions.
+	uncounted := entryTable.on(b).len() + floorTable.on(b).len()
 	return s.AtLevel(Level2) && b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes
 }
 
-// Prepare runs build until it has had that many steps in all. It returns the scratch State, and the
-// result once there is one. Only the first call's build is used.
+// Prepare resumes build until it has run for the given number of steps, counting those of earlier calls. It returns the
+// scratch State, and the result once there is one. Only the build function of the first call is used.
 func (s *State) Prepare(steps uint64, build func(scratch *State) *boardpb.Result) (*State, *boardpb.Result) {
 	p := s.preparation
 	if p == nil {
@@ -106,7 +113,7 @@ func (s *State) Prepare(steps uint64, build func(scratch *State) *boardpb.Result
 			}()
 			s.meter.yield = yield
 			r := build(p.scratch)
-			p.scratch.Digest() // hashes what commits have put off
+			p.scratch.Digest() // do the hashing that commits have put off, while the work still counts toward steps
 			p.result = r
 		})
 		s.preparation = p
@@ -127,7 +134,8 @@ func (s *State) AbandonPreparation() {
 	}
 }
 
-// newScratch holds the job's input and nothing that changes, so it is the same whenever a node makes it.
+// newScratch makes the State in which the job is prepared. That State holds the job's input and nothing that can change, so it
+// is the same whenever a node makes it.
 func (s *State) newScratch() *State {
 	j, scratch := s.Job(), newState(s.garbage, s.meter, s.values)
 	scratch.isScratch, scratch.cluster, scratch.forkSource = true, j.Cluster, s.forkSource
@@ -135,7 +143,8 @@ func (s *State) newScratch() *State {
 	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
 	to.head.generationFloor, to.tables[partTable.position] = from.head.generationFloor, partTable.on(from)
 	if o := j.Command.GetBoardSet(); o != nil {
-		s.boards[o.Name].publish(s.applied) // now, so that the copy knows which of its trees Views share
+		// Publish before copying, so that the copy knows which of its trees are shared with Views.
+		s.boards[o.Name].publish(s.applied)
 		scratch.boards[o.Name] = new(*s.boards[o.Name])
 	}
 	return scratch
@@ -145,7 +154,8 @@ func (s *State) newScratch() *State {
 func (s *State) Adopt(name string) {
 	scratch := s.preparation.scratch
 	b := scratch.boards[name]
-	if !s.Paused(name) { // a reindexed board has kept its records and deadlines
+	// A board that was paused has only been reindexed, and keeps its records and deadlines. Any other board brings new ones.
+	if !s.Paused(name) {
 		if s.BoardExists(name) {
 			s.DropBoard(name)
 		}
@@ -156,19 +166,19 @@ func (s *State) Adopt(name string) {
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])
 		s.SetCluster(func(c *boardpb.ClusterRecord) { c.Restores = max(c.Restores, scratch.cluster.Restores) })
 	} else {
-		b.share = s.boards[name].share // the prices may have changed since it was copied
+		b.share = s.boards[name].share // its share of the memory budget may have been repriced since it was copied
 	}
 	s.boards[name] = b
 	s.touch(b)
 }
 
-// Reindex derives the orders of a scratch board for other namespaces. It changes no record.
+// Reindex rebuilds the indexes of a scratch board for a new set of namespaces. It changes no record.
 func (x *Txn) Reindex(schema *Schema) {
 	x.b.schema = schema
 	x.b.recount()
 }
 
-// KeepsIndexes tells whether a large board can take a schema without a look at its keys.
+// KeepsIndexes tells whether the board is large, and its indexes stay valid under a new schema, so that it needs no Reindex.
 func (x *Txn) KeepsIndexes(schema *Schema) bool {
 	return x.s.IsLarge(x.b.name) && slices.EqualFunc(x.b.schema.spaces, schema.spaces, func(a, b *Space) bool {
 		return a.Pattern.text == b.Pattern.text && a.Mode == b.Mode && a.retains() == b.retains()
@@ -186,7 +196,8 @@ func (v *View) OldestIndex() uint64 {
 	return v.applied
 }
 
-// pinForkSource runs at the end of an entry, because records change in place within one.
+// pinForkSource keeps the present state of the source board for a fork that has just begun. It runs at the end of a log entry,
+// because records change in place during one.
 func (s *State) pinForkSource() {
 	if o := s.Job().GetCommand().GetBoardFork(); o != nil && s.forkSource == nil {
 		s.forkSource = s.boards[o.From].publish(s.applied)
@@ -219,7 +230,7 @@ func (l *Loader) loadForkSource(data []byte) error {
 	return l.forkSource.Load(r)
 }
 
-// restoreJobInput gives a loaded job what it reads.
+// restoreJobInput sets up the input of a job that was running when the loaded snapshot was taken.
 func (l *Loader) restoreJobInput() error {
 	l.s.pauseInput(true)
 	if o := l.s.Job().GetCommand().GetBoardFork(); o != nil {
@@ -245,11 +256,11 @@ func (e *encoder) job(board string, j *boardpb.Job) Sum {
 const (
 	WorkPerStep  = 12_288
 	bytesPerWork = 128
-	leaseWork    = 16 // on top, for a lease: it is copied, and moves in several orders
+	leaseWork    = 16 // the extra units for a lease, which is copied, and moves in several indexes
 )
 
-// meter counts work, and suspends the preparation of a job when its step is used up. Every loop that
-// a job runs over a whole board must reach spend, as hashing and access to a Table do.
+// meter counts work, and suspends the preparation of a job when its step is used up. Every loop that a job runs over a whole
+// board must call spend, directly or not. Hashing a record and accessing a Table both call it.
 type meter struct {
 	spent uint64
 	until uint64              // the end of the step; 0 outside a step
@@ -259,7 +270,7 @@ type meter struct {
 // errAbandoned unwinds the coroutine of a job whose result nobody needs.
 var errAbandoned = errors.New("the job was abandoned")
 
-// spend does nothing for readers, who have no meter.
+// spend counts work. The meter of a reader is nil, and spend then does nothing.
 func (m *meter) spend(units int) {
 	if m != nil {
 		if m.spent += uint64(units); m.until != 0 {

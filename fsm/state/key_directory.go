@@ -5,8 +5,10 @@ import "strings"
 // keyDirectory finds the versions of a key and its lease with one lookup. The tables of entries and of leases
 // share it, and each has an ordered index of its own. Only the apply goroutine uses it.
 type keyDirectory struct {
-	all    map[string]*keyRecords
-	recent [2]recentKey // the last two lookups, newest first: a command asks many times for one key, or for a finished item and the next
+	all map[string]*keyRecords
+	// recent caches the last two lookups, newest first. A command usually asks many times for one key, or for two: the item
+	// that it finishes and the item that it claims next.
+	recent [2]recentKey
 	meter  *meter
 }
 
@@ -22,7 +24,7 @@ type keyRecords struct {
 	lease   Record[storedLease]
 }
 
-// newKeyRecords copies the key, a short one into the same allocation.
+// newKeyRecords returns empty records with their own copy of the key. A short key shares one allocation with the records.
 func newKeyRecords(key string) *keyRecords {
 	switch {
 	case len(key) <= 16:
@@ -87,7 +89,8 @@ func (b *board) keptKey(key string) string {
 	return key
 }
 
-// keyRef is keptKey as a pointer, which is half the size of a string. It is for the orders with several places for each item.
+// keyRef is keptKey as a pointer, which is half the size of a string. It is for the indexes that hold each item's key several
+// times.
 func (b *board) keyRef(key string) *string {
 	if r := b.keys.find(key); r != nil {
 		return &r.key

@@ -15,10 +15,13 @@ type patternMap[V any] struct {
 
 type patternEnds struct{ prefix, suffix string }
 
-// endLengths counts the patterns whose ends are that long.
+// endLengths counts the patterns whose prefix and suffix have one pair of lengths. For each such pair, matching cuts the ends
+// off a key and looks them up.
 type endLengths struct {
 	prefix, suffix, patterns int
-	hashBits                 [4]uint64 // a Bloom filter: one bit for the hashByte of each pattern ever added, which saves most keys the lookup
+	// hashBits is a Bloom filter, with a bit set for the hashByte of each pattern ever added. It saves the lookup for most
+	// keys.
+	hashBits [4]uint64
 }
 
 // hashByte is a cheap hash of the bytes in which patterns mostly differ.
@@ -66,7 +69,7 @@ func (m *patternMap[V]) overlaps(p Pattern) bool {
 	return false
 }
 
-// add takes a pattern that is not there yet.
+// add adds a pattern, which must not be in the map yet.
 func (m *patternMap[V]) add(p Pattern, v V) {
 	if m.byEnds == nil {
 		m.byEnds = map[patternEnds][]patternValue[V]{}
@@ -76,7 +79,7 @@ func (m *patternMap[V]) add(p Pattern, v V) {
 	m.count(ends, +1)
 }
 
-// remove takes a pattern that is there.
+// remove removes a pattern, which must be in the map.
 func (m *patternMap[V]) remove(p Pattern) {
 	ends := endsOf(p)
 	m.byEnds[ends] = slices.DeleteFunc(m.byEnds[ends], func(one patternValue[V]) bool { return one.pattern.text == p.text })

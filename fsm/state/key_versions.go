@@ -6,13 +6,13 @@ import boardpb "raftboard/fsm/pb"
 // reader makes messages only of those that it needs.
 type Entries struct{ list []*packed }
 
-// History is Versions without decoding them into messages.
+// History returns the same versions as Versions, but does not decode them into messages.
 func (k *Key) History() Entries {
 	k.look()
 	return Entries{k.versions}
 }
 
-// Items is Current without decoding them into messages.
+// Items returns the versions that make up the key's present value, as Current does, but does not decode them into messages.
 func (k *Key) Items(space *Space) Entries { return Entries{currentOf(space, k)} }
 
 // SinceDelete are the retained versions since the key was last deleted.
@@ -21,14 +21,15 @@ func (k *Key) SinceDelete() Entries { return Entries{k.behind(k.deleted())} }
 // Len is how many there are.
 func (s Entries) Len() int { return len(s.list) }
 
-// At makes a message of one of them. Callers must not change its value.
+// At decodes entry i into a new message. Callers must not change its value.
 func (s Entries) At(i int) *boardpb.Entry { return s.list[i].entry() }
 
-// Read is At for a walk that uses one message again and again.
+// Read decodes entry i into e, so that a walk can reuse one message.
 func (s Entries) Read(i int, e *boardpb.Entry) { s.list[i].readEntry(e) }
 
-// Prefetch loads the bytes of the entries into the processor's cache. They lie all over the heap, so a walk that reads them
-// one by one waits for each, while these loads overlap. The result only keeps the compiler from dropping the loads.
+// Prefetch loads the bytes of the entries into the processor's cache. The entries lie all over the heap, so a walk that reads
+// them one by one would wait for memory each time. The loads in Prefetch overlap instead. The result only keeps the compiler
+// from dropping the loads.
 //
 //go:noinline
 func (s Entries) Prefetch() (sum byte) {
@@ -44,7 +45,7 @@ func (s Entries) Prefetch() (sum byte) {
 	return sum
 }
 
-// Item is Space.Item for entry i. It does not decode the Entry, which Load does on demand.
+// Item is Space.Item for entry i. It leaves the entry undecoded until the caller asks for it with Current.Load.
 func (s Entries) Item(i int, space *Space) Current {
 	return Current{stored: s.list[i], Head: space.Head(s.list[i].key()), Space: int32(space.Number)}
 }

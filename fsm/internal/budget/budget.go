@@ -17,14 +17,15 @@ type Entry struct {
 	bounded bool
 	left    int
 
-	// Tests set these, so that a few items take many entries and many steps. 0 is the real limit.
+	// Tests set these, so that a few items take many entries and many steps. Limit replaces PerEntry, and StepItems is how
+	// many items one step of a long command may take. 0 means the real limit.
 	Limit, StepItems int
 }
 
-// Begin starts a log entry.
+// Begin starts a log entry with a full budget. If bounded is false, as it is below feature level 4, the budget never runs out.
 func (e *Entry) Begin(bounded bool) { e.bounded, e.left = bounded, e.Whole() }
 
-// Whole is what an entry begins with.
+// Whole is the budget that an entry begins with.
 func (e *Entry) Whole() int {
 	if e.Limit > 0 {
 		return e.Limit
@@ -46,10 +47,11 @@ func (e *Entry) Left() int {
 // Spent tells that further work belongs in a later entry.
 func (e *Entry) Spent() bool { return e.Left() == 0 }
 
-// Overdrawn tells that work which cannot wait has gone far beyond the budget, so that whatever has a cheaper way must take it.
+// Overdrawn tells that the entry has gone far beyond its budget, through work that could not wait. A caller that has a cheaper
+// way to do its work must then take that way.
 func (e *Entry) Overdrawn() bool { return e.bounded && e.left < -PerEntry/2 }
 
-// Within runs f with at most so many units of what is left.
+// Within runs f, and lets it use at most the given units of the remaining budget.
 func (e *Entry) Within(units int, f func()) {
 	withheld := max(0, e.left-units)
 	e.left -= withheld

@@ -8,10 +8,12 @@ import (
 	"raftboard/internal/fsm/attachname"
 )
 
-// attachmentOverhead is what a reference counts for beside its name: its hash, its message and its count.
+// attachmentOverhead is the bytes that one file of a list counts for beside its name. They cover its hash, its protobuf
+// message, and the board's count of references to it.
 const attachmentOverhead = 256
 
-// Bytes is what a list of files counts against a board's cap. It takes less than that in an answer.
+// Bytes is what a list of files counts against a board's size limit. It is also an upper bound on the list's size in an
+// answer.
 func Bytes(files []*boardpb.Attachment) (n int) {
 	for _, a := range files {
 		n += attachmentOverhead + len(a.GetName())

@@ -3,7 +3,7 @@ package limits
 // The limits of triggers.
 const (
 	MaxTriggers   = 256 // of a board
-	MaxChainBytes = 200 // of their names, in the input of an item
+	MaxChainBytes = 200 // of the chain of trigger names that led to an item
 )
 
 // The limits of reviews and pointers.
@@ -22,5 +22,6 @@ const (
 	MaxAttachmentGraceMs     = 3660 * 86_400_000
 )
 
-// MaxOutdatedKeys is how many outdated items the answer to a retry names.
+// MaxOutdatedKeys is the most outdated items that the answer to a retry lists. An item is outdated if it has used a result
+// that no longer stands.
 const MaxOutdatedKeys = 10

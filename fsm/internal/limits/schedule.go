@@ -2,7 +2,7 @@ package limits
 
 // The limits of schedules.
 const (
-	MaxScheduleTextBytes  = 256 // of an expression or a zone
+	MaxScheduleTextBytes  = 256 // of a cron expression or a time zone
 	MaxScheduleValueBytes = 8 << 10
 	MaxDueSpans           = 16                  // ranges of posted times that a schedule remembers
 	MaxDueMs              = 253_402_128_000_000 // two days before the year 10000, which RFC 3339 cannot write

@@ -2,13 +2,13 @@ package ordered
 
 import "slices"
 
-// Tree is the ordered index of a state.Table: a B+ tree whose nodes are copied when a View may hold them.
-// Keys mostly arrive in rising runs. The general B-tree that the other orders use then leaves every node
-// half empty, whereas this one trims the half that stays behind.
+// Tree is the ordered index of a state.Table. It is a copy-on-write B+ tree: a node that a reader's copy may share is copied
+// before it changes. Keys mostly arrive in rising order. The general-purpose B-tree that other indexes use then leaves every
+// node half empty, whereas a split in this tree moves the lower half into an array of just the right size.
 type Tree[V any] struct {
 	root *treeNode[V]
 	size int
-	age  uint64 // how often it was copied: only the nodes of this age may be changed in place
+	age  uint64 // how often the tree was copied; only the nodes of this age may be changed in place
 }
 
 // treeNode is a leaf or has children. It is never empty.
@@ -80,6 +80,7 @@ func (t *Tree[V]) Add(key string, value V) {
 		t.root = &treeNode[V]{age: t.age, items: []keyed[V]{{key, value}}}
 		return
 	}
+	// Full nodes are split on the way down. A full root gets a parent first, so that the loop below can split it too.
 	if t.root.width() == treeWidth {
 		t.root = &treeNode[V]{age: t.age, children: []keyed[*treeNode[V]]{{value: t.root}}}
 	}

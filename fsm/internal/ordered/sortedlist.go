@@ -6,8 +6,9 @@ import (
 )
 
 // List is an ordered set for values that are mostly added at the end and removed at the front: deadlines, ready items and
-// history. Neither needs a search. The values lie in blocks, which rising values fill completely. The blocks are grouped
-// into runs, so that a change in the middle of a long list moves the blocks of only one run. No View may hold a List.
+// history. Neither of these operations needs a search. The values lie in blocks, and values that arrive in rising order fill
+// each block completely. The blocks are grouped into runs, so that a change in the middle of a long list moves the blocks of
+// only one run. A List is not safe for concurrent readers, so no state.View may hold one.
 type List[T sortable[T]] struct {
 	runs []sortedRun[T] // only a sole run may be empty
 	size int
@@ -81,6 +82,7 @@ func (l *List[T]) Ascend(from T, each func(T) bool) {
 	}
 }
 
+// walk calls each for the values from index i of the given block and run on.
 func (l *List[T]) walk(run, block, i int, each func(T) bool) {
 	for ; run < len(l.runs) && walkRun(&l.runs[run], block, i, each); run++ {
 		block, i = 0, 0

@@ -40,13 +40,14 @@ func findInRun[T sortable[T]](l *sortedRun[T], v T) (block, i int) {
 	return block, i
 }
 
-// addToRun adds a value, unless the list has it.
+// addToRun adds a value, unless the run has it.
 func addToRun[T sortable[T]](l *sortedRun[T], v T) {
 	if l.blocks == nil {
 		l.blocks = [][]T{nil}
 	}
 	block := len(l.blocks) - 1
 	i := len(l.blocks[block])
+	// The usual place is the end. Search only if v does not come after the last value.
 	if l.size > 0 && !l.blocks[block][i-1].Before(v) {
 		if block, i = findInRun(l, v); !v.Before(l.blocks[block][i]) {
 			return
@@ -55,10 +56,10 @@ func addToRun[T sortable[T]](l *sortedRun[T], v T) {
 	l.size++
 	values := l.blocks[block]
 	switch {
-	case i == listBlock:
+	case i == listBlock: // v goes at the end, and the last block is full
 		l.blocks = append(l.blocks, append(make([]T, 0, listBlock), v))
 		return
-	case len(values) == listBlock:
+	case len(values) == listBlock: // v goes inside a full block, which must be split
 		lower, upper := halves(values)
 		l.blocks = slices.Insert(l.blocks, block, lower)
 		if l.blocks[block+1] = upper; i > len(lower) {
@@ -72,7 +73,7 @@ func addToRun[T sortable[T]](l *sortedRun[T], v T) {
 	l.blocks[block] = slices.Insert(values, i, v)
 }
 
-// deleteFromRun takes a value out, and tells whether the list had it.
+// deleteFromRun takes a value out, and tells whether the run had it.
 func deleteFromRun[T sortable[T]](l *sortedRun[T], v T) (found bool) {
 	if l.size == 0 {
 		return false
@@ -83,7 +84,9 @@ func deleteFromRun[T sortable[T]](l *sortedRun[T], v T) (found bool) {
 		return false
 	}
 	l.size--
-	if i < len(values)/2 && block < len(l.blocks)-1 { // the last block keeps its room
+	// Close the gap from the nearer end. Doing so from the front costs the block capacity, so the last block, which needs its
+	// capacity for new values, always closes it from the back.
+	if i < len(values)/2 && block < len(l.blocks)-1 {
 		copy(values[1:], values[:i])
 		clear(values[:1])
 		values = values[1:]
@@ -95,12 +98,12 @@ func deleteFromRun[T sortable[T]](l *sortedRun[T], v T) (found bool) {
 	return true
 }
 
-// tidyRun drops a block that has become empty, or joins it to a neighbour if both are nearly so.
+// tidyRun drops a block that has become empty, or joins it to a neighbour if the two together fill at most half a block.
 func tidyRun[T sortable[T]](l *sortedRun[T], block int) {
 	switch n := len(l.blocks[block]); {
 	case len(l.blocks) == 1, n > listBlock/2:
 		return
-	case n == 0:
+	case n == 0: // there is nothing to move; the block is dropped below
 	case block > 0 && len(l.blocks[block-1])+n <= listBlock/2:
 		l.blocks[block-1] = slices.Concat(l.blocks[block-1], l.blocks[block])
 	case block+1 < len(l.blocks) && len(l.blocks[block+1])+n <= listBlock/2:
@@ -115,7 +118,7 @@ func tidyRun[T sortable[T]](l *sortedRun[T], block int) {
 	}
 }
 
-// walkRun calls each for the values from one place on, and tells whether it wants more.
+// walkRun calls each for the values from index i of a block on. It returns false as soon as each does.
 func walkRun[T sortable[T]](l *sortedRun[T], block, i int, each func(T) bool) bool {
 	for _, values := range l.blocks[block:] {
 		for _, v := range values[i:] {

@@ -20,9 +20,10 @@ import (
 const MaxSwept = 256
 
 const (
-	awaitedMs            = 3_600_000 // a file that is not attached counts so long for the board that it was uploaded for
-	leastAwaitedMs       = 60_000    // and it stays at least so long, however short the grace is
-	leastIdleMs          = 20_000    // an upload without a renewal is abandoned after the grace, but within these bounds
+	// A file that is uploaded but not yet attached is "awaited" by the board that it was uploaded for.
+	awaitedMs            = 3_600_000 // how long an awaited file counts against that board's limit
+	leastAwaitedMs       = 60_000    // an awaited file stays at least this long, however short the grace period is
+	leastIdleMs          = 20_000    // an idle upload is abandoned after the grace period, kept between this and mostIdleMs
 	mostIdleMs           = 3_600_000
 	never          int64 = math.MaxInt64
 )
@@ -32,7 +33,7 @@ const (
 type survey struct {
 	graceMs  int64
 	users    map[string][]string // by hash: the boards that refer to a file
-	complete bool                // if not, users may lack a board, so no file may go
+	complete bool                // if false, users may lack a board, so no file may be removed
 }
 
 func (s survey) abandonedAt(u *boardpb.Upload) int64 {
@@ -59,7 +60,8 @@ func awaitedUntil(f *boardpb.StoredFile) int64 {
 	return f.TMs + awaitedMs
 }
 
-// Plan lists the sweeps that would change something at a board time, and says when more are due, or 0.
+// Plan lists the sweeps that would change something at the board time nowT. nextDueT is when the next one is due, or 0 if none
+// is.
 func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDueT int64) {
 	s := survey{graceMs: v.AttachmentGraceMs()}
 	if n, _ := v.StoredTotals(); n > 0 {
@@ -91,7 +93,7 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 	return sweeps, nextDueT
 }
 
-// Sweep brings the records that it names up to date.
+// Sweep brings the records of the files and uploads that o lists up to date.
 func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boardpb.Result {
 	s := survey{graceMs: cmp.Or(st.Cluster().AttachmentGraceMs, limits.DefaultAttachmentGraceMs)}
 	s.users, s.complete = st.FileUsers(o.Files)
@@ -114,11 +116,13 @@ func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boa
 	return commit(x)
 }
 
-// swept changes the copy of a file's record, or returns nil if the file goes.
+// swept updates and returns f, which is a copy of a file's record. If the file is due for removal, it discards the file's
+// bytes and returns nil.
 func (s survey) swept(x *state.Txn, f *boardpb.StoredFile) *boardpb.StoredFile {
 	if awaitedUntil(f) <= x.T() {
 		f.AwaitedBy = nil
 	}
+	// The last board has stopped using the file, so the grace period starts now.
 	if len(f.Boards) > 0 && len(s.users[f.Sha256]) == 0 {
 		f.TMs = x.T()
 	}

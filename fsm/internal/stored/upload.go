@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// FieldUpload is in the not_found for an upload that has ended.
+// FieldUpload is the Result.Field of the not_found answer for an upload that has ended.
 const FieldUpload = "upload"
 
 func ended() *boardpb.Result {
@@ -22,7 +22,7 @@ func commit(x *state.Txn) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
-// Begin records or renews an upload. noRoom is the refusal that a new one gets, or nil.
+// Begin records or renews an upload. noRoom is the refusal to return for a new upload, or nil if there is room.
 func Begin(x *state.Txn, o *boardpb.UploadBegin, noRoom *boardpb.Result) *boardpb.Result {
 	u := x.Upload(o.Id)
 	canRenew := u != nil && (o.Sha256 == "" || !hasOtherHash(u, o.Sha256))
@@ -33,7 +33,9 @@ func Begin(x *state.Txn, o *boardpb.UploadBegin, noRoom *boardpb.Result) *boardp
 		u = proto.CloneOf(u)
 		u.TMs, u.Sha256 = x.T(), cmp.Or(u.Sha256, o.Sha256)
 		x.PutUpload(o.Id, u)
-	case u != nil, x.UploadIsFile(o.Id): // a second record would be abandoned, and take the file's bytes with it
+	// The command is repeated, so nothing changes. If the upload has become a file, a new record for it would later count as
+	// abandoned, and the file's bytes would be deleted with it.
+	case u != nil, x.UploadIsFile(o.Id):
 	case noRoom != nil:
 		return noRoom
 	default:
@@ -48,7 +50,7 @@ func hasOtherHash(u *boardpb.Upload, sha string) bool { return u.Sha256 != "" &&
 func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
 	u, f := x.Upload(o.Id), proto.CloneOf(x.StoredFile(o.Sha256))
 	switch {
-	case o.Sha256 == "":
+	case o.Sha256 == "": // the sender gives the upload up
 		if u != nil {
 			discard(x, u, u.Sha256)
 		}
@@ -59,16 +61,17 @@ func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
 		return ended()
 	case u.Discarded && !isDuplicateOf(u, f, o):
 		return ended()
-	case f == nil:
+	case f == nil: // the content is new
 		f = &boardpb.StoredFile{Sha256: o.Sha256, Size: u.Size, Owner: u.Owner, Upload: u.Id, Ticket: o.Ticket}
 		x.PutUpload(u.Id, nil)
-	case f.Upload == o.Replaces: // the new bytes repair the file
+	case f.Upload == o.Replaces: // the upload is meant to repair the file, so its bytes replace the old ones
 		discardBytesOf(x, f)
 		f.Owner, f.Upload = u.Owner, u.Id
 		x.PutUpload(u.Id, nil)
 	default:
 		discard(x, u, o.Sha256) // the store has this content already
 	}
+	// Note that the upload's board has yet to attach the file.
 	if at, listed := slices.BinarySearch(f.AwaitedBy, u.Board); !listed && u.Board != "" {
 		f.AwaitedBy = slices.Insert(f.AwaitedBy, at, u.Board)
 	}
@@ -83,7 +86,8 @@ func isDuplicateOf(u *boardpb.Upload, f *boardpb.StoredFile, o *boardpb.UploadEn
 	return f != nil && u.Sha256 != "" && f.Upload != o.Replaces
 }
 
-// WithTicket adds to an answer what a write needs in order to attach a file.
+// WithTicket adds the file's size, hash and ticket to an answer. The ticket is the secret that a write needs in order to
+// attach the file.
 func WithTicket(r *boardpb.Result, f *boardpb.StoredFile) *boardpb.Result {
 	r.Attachments = []*boardpb.Attachment{{Size: f.Size, Sha256: f.Sha256, Ticket: f.Ticket}}
 	return r

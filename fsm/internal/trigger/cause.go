@@ -23,7 +23,8 @@ const (
 	onStalled     = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 )
 
-// matching lists the triggers of an event of the feed.
+// matching lists the triggers that an event matches. A question is either a message, or an item that a job has posted to ask
+// something. A trigger on questions matches the name of whoever asked.
 func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_SET, boardpb.Kind_KIND_POST:
@@ -32,7 +33,9 @@ func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 		}
 		return x.TriggersOn(onWrite, ev.Key)
 	case boardpb.Kind_KIND_REOPEN, boardpb.Kind_KIND_UNPARK:
-		if input := inputOfQuestion(x, ev.Key); input != nil && input.Rev != ev.Rev { // a new input fires by itself
+		// A question that is opened again fires again. If this commit also wrote a new input, that write fires, and this event
+		// must not.
+		if input := inputOfQuestion(x, ev.Key); input != nil && input.Rev != ev.Rev {
 			return x.TriggersOn(onQuestion, input.Author)
 		}
 	case boardpb.Kind_KIND_COMPLETE:
@@ -51,7 +54,8 @@ func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	return nil
 }
 
-// inputOfQuestion is nil unless an item is a question that has no answer yet. It may lack the value.
+// inputOfQuestion returns the input of an item that is an unanswered question, and nil for any other key. The entry may lack
+// its value.
 func inputOfQuestion(x *state.Txn, key string) *boardpb.Entry {
 	if !x.HasJobWaits() { // only a job can ask
 		return nil
@@ -72,7 +76,8 @@ func messageOf(x *state.Txn, ev *boardpb.Event) *boardpb.Posted {
 	return x.Message(n)
 }
 
-// newFirings describes the matching events that the Txn has staged since the last call. It posts the notices about rounds at once.
+// newFirings returns a firing for each matching event that the Txn has staged since the last call. On the way, it posts a
+// notice for a reopened item whose result keeps being sent back.
 func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 	for _, ev := range x.TakeNewEvents() {
 		if ev.Kind == boardpb.Kind_KIND_REOPEN {
@@ -94,9 +99,11 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 		return nil
 	}
 	v, source := &boardpb.Lineage{Event: event}, x.Lease(f.Key)
+	// If the written key is not an item itself, the source is the item for whose claim the version was written.
 	if ref, _ := state.ParseRef(f.Ref); event == onWrite && source == nil {
 		source = x.Lease(x.HeaderAt(ref.Key, ref.Number).GetForClaim().GetKey())
 	}
+	// sentBack says that the written version is a result which a retry has rejected since.
 	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
 	if source == nil {
 		return v
@@ -104,6 +111,7 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	writesResult := event == onWrite && f.Ref == "kv:"+source.ResultRef
 	if event == onDone || writesResult || sentBack {
 		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
+		// The result was rejected, or rests on one that no longer stands. So the new items are outdated from the start.
 		if sentBack || lineage.OutdatedBy(source) != "" {
 			v.Gaps = &boardpb.InputGaps{OutdatedBy: v.CauseItem}
 		}
@@ -111,6 +119,7 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	return v
 }
 
+// describe returns the firing for an event. The caller adds the triggers, the event's position and the lineage.
 func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *boardpb.Firing) {
 	version := state.Ref{Kind: state.RefKey, Key: ev.Key, Number: ev.Version}
 	switch {
@@ -135,13 +144,16 @@ func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *b
 func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	e := x.EntryAt(ref.Key, ref.Number)
 	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource(), Attachments: e.GetAttachments()}
-	if e.GetTriggered() { // whoever may read this version may have no right to read what it copied
+	// A trigger posted this version, and copied another record into it. Those who may read the version may have no right to
+	// read that record, so the copy is not passed on.
+	if e.GetTriggered() {
 		f.Value, f.Attachments = triggerinput.Withheld(e.Value), nil
 	}
 	return f
 }
 
-// ofEnding refers to the item's result, or else to its input, or else to the grant of a key that nobody posted.
+// ofEnding returns the firing for an item that is done or parked. The firing refers to the item's result, or to its input if
+// it has no result. For a key that was claimed but never posted, it refers to the lease.
 func ofEnding(x *state.Txn, key string, generation uint64, worker string) *boardpb.Firing {
 	l, origin := x.Lease(key), x.OriginOf(key)
 	f := &boardpb.Firing{Ref: state.Ref{Kind: state.RefLease, Key: key, Number: generation}.String()}
@@ -151,7 +163,7 @@ func ofEnding(x *state.Txn, key string, generation uint64, worker string) *board
 		f = ofVersion(x, state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(l, x.Key(key))})
 	}
 	if l.GetResultRef() == "" && l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
-		f.Value, f.Attachments = []byte("null"), nil // nobody may take the input for a result
+		f.Value, f.Attachments = []byte("null"), nil // the input must not be mistaken for a result
 	}
 	f.Key, f.Author, f.Reason, f.Depth, f.Chain = key, cmp.Or(worker, f.Author), l.GetReason(), origin.Depth, origin.Chain
 	return f

@@ -16,7 +16,7 @@ type catchUp struct {
 	*poster
 	trigger *boardpb.Trigger
 	on      state.Pattern
-	stopped bool
+	stopped bool // this commit can take no more, so a later one must go on
 }
 
 func (p *poster) catchUp(t *boardpb.Trigger) {
@@ -30,6 +30,8 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	case onInvalidated:
 		c.invalidations()
 	case onQuestion:
+		// Questions in messages come first, and then those of jobs. Only the second walk sets FromKey, so with a FromKey the
+		// first is complete.
 		if t.FromKey == "" {
 			c.questions()
 		}
@@ -42,12 +44,13 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	if !c.stopped {
 		t = p.x.EditTrigger(t.Name)
 		t.CatchingUp, t.FromKey, t.FromNumber = false, "", 0
+		// Items that come after this trigger's items may have waited for the catching up, so they must be checked again.
 		p.x.RecheckFeeders()
 	}
 }
 
-// visit posts the item of one record; f is nil if it gets none. If the commit must end first, visit stores where the next
-// one goes on, and returns false.
+// visit posts the item for one record; f is nil if the record gets no item. If the commit must end first, visit stores in the
+// trigger where the next commit goes on, and returns false.
 func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
 	if f != nil {
 		f.Lineage = lineageOf(c.x, f, c.trigger.Event)
@@ -67,8 +70,9 @@ func (c *catchUp) writes() {
 		if !strings.HasPrefix(key, prefix) {
 			return false
 		}
+		// These items are not units of work. They are the versions that made up the key's value before the trigger was added.
 		items := c.x.ItemsBefore(key, c.trigger.Rev)
-		if planted.Bug("M62") { // the bug: it takes what the key holds now
+		if planted.Bug("M62") { // a bug that fault tests can turn on: it also takes versions newer than the trigger
 			items = c.x.ItemsBefore(key, c.x.Rev())
 		}
 		if key == c.trigger.FromKey {
@@ -78,6 +82,7 @@ func (c *catchUp) writes() {
 			return c.visit(key, 0, nil)
 		}
 		for i := 0; i < items.Len() && !c.stopped; i++ {
+			// What a trigger has posted fires no trigger.
 			if e := items.At(i); e.Triggered {
 				c.visit(key, e.Version, nil)
 			} else {
@@ -93,7 +98,7 @@ func (c *catchUp) endings(wanted boardpb.ItemStatus) {
 	c.x.ItemKeys(max(prefix, c.trigger.FromKey), func(key string, status boardpb.ItemStatus) bool {
 		var f *boardpb.Firing
 		if status == wanted && c.on.Match(key) {
-			// An item without an attempt was parked for its depth.
+			// An item without an attempt was posted as parked, because too many triggers in a row led to it. It fires nothing.
 			if l := c.x.Lease(key); len(l.GetPrevious()) > 0 && c.x.EndedBefore(key, c.trigger.Rev) {
 				f = ofEnding(c.x, key, l.Generation, l.Previous[0].Owner)
 			}

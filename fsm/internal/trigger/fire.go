@@ -15,11 +15,12 @@ import (
 // A trigger's item is normally posted in the commit of its event. If the log entry's work budget is spent or the board is
 // full, the event is stored as a firing instead. The trigger then "owes" the item, and Advance posts it later.
 
-// itemsPerCommit bounds a commit that posts owed items, because a watcher gets all its events in one message.
+// itemsPerCommit bounds a commit that posts owed items, because a client that watches the board gets all events of a commit in
+// one message.
 const itemsPerCommit = 128
 
-// Fire posts the items of the events that the Txn has staged, and stores those that must wait. If the board has no
-// room for the item of a plain write, it returns the refusal, and the caller must discard the Txn.
+// Fire posts the items for the events that the Txn has staged, and stores a firing for those that must wait. If the board has
+// no room for the item of a plain write (see isPlainWrite), Fire returns the refusal, and the caller must discard the Txn.
 func Fire(x *state.Txn) *boardpb.Result {
 	if !x.HasTriggers() || x.ClosedRev() > 0 {
 		return nil
@@ -28,9 +29,9 @@ func Fire(x *state.Txn) *boardpb.Result {
 	if len(firings) == 0 {
 		return nil
 	}
-	defer x.TakeNewEvents()
+	defer x.TakeNewEvents() // drop the events of the posts below, so that they fire no triggers
 	p := poster{x: x}
-	var owedBytes uint64
+	var owedBytes uint64 // the room that the postponed items will need
 	for _, f := range firings {
 		p.mayRefuse = f.Triggers[0].Event == onWrite && isPlainWrite(x.Command())
 		for len(f.Triggers) > 0 && !x.Budget().Spent() && p.post(f, f.Triggers[0]) {
@@ -53,8 +54,9 @@ func Fire(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
-// PutOff makes a matching write wait until the items of earlier ones are posted. Claims wait for those items, so
-// producers could otherwise keep every worker idle, and be promised the same room.
+// PutOff answers "busy" to a write that matches a trigger while items of earlier writes are still owed. Otherwise it returns
+// nil. Claims wait until no item is owed, so a steady stream of such writes could keep every worker idle. Several writes could
+// also be promised the same free room for their items.
 func PutOff(x *state.Txn) *boardpb.Result {
 	if !x.HasTriggers() || !x.PostsFirings() || !isPlainWrite(x.Command()) {
 		return nil
@@ -84,7 +86,8 @@ func isPlainWrite(c *boardpb.Command) bool {
 	return c.GetSet() != nil || c.GetAppend() != nil || c.GetEnqueue() != nil
 }
 
-// Record stores the firings of events that came too late for Fire, when the waiting claims were served already.
+// Record stores firings for the events that the Txn has staged after Fire ran, such as those from serving the claims that
+// waited.
 func Record(x *state.Txn) {
 	if !x.HasTriggers() || x.ClosedRev() > 0 {
 		return
@@ -100,9 +103,10 @@ func store(x *state.Txn, f *boardpb.Firing) {
 	x.PutFiring(f)
 }
 
-// Advance posts some of the items that triggers owe: first those of firings, then those of what was there before a
-// trigger. It makes progress even if the work budget is spent, and ends the follow-up when it finds no more, or no room.
-// The Txn must be new.
+// Advance posts some of the items that triggers owe: first those of stored firings, then those for records that are older than
+// their trigger. It makes progress even if the work budget is spent. The board calls it for as long as a follow-up (a record
+// of unfinished work) asks for that, and Advance ends the follow-up when it finds no more items, or no room. The Txn must be
+// new.
 func Advance(x *state.Txn) {
 	defer x.TakeNewEvents()
 	x.Budget().Spend(budget.Read)
@@ -119,19 +123,19 @@ func Advance(x *state.Txn) {
 	}
 	stuck := p.full && p.posted == 0
 	if stuck {
-		x.Discard() // the history that was given up in vain
+		x.Discard() // keep the old history that was dropped to make room, since that did not help
 	}
 	x.FollowUpTriggers(found && !stuck)
 }
 
-// postOwed tells whether it has posted all items of a stored firing.
+// postOwed posts as many items of a stored firing as the commit can take, and tells whether that was all of them.
 func (p *poster) postOwed(f *boardpb.Firing) bool {
 	left := f.Triggers
 	for len(left) > 0 && p.mayGoOn() && p.post(f, left[0]) {
 		left = left[1:]
 	}
 	if len(left) == 0 {
-		p.x.PutFiring(&boardpb.Firing{Rev: f.Rev, Sub: f.Sub})
+		p.x.PutFiring(&boardpb.Firing{Rev: f.Rev, Sub: f.Sub}) // a firing without triggers removes the stored one
 	} else if len(left) < len(f.Triggers) {
 		rest := proto.CloneOf(f)
 		rest.Triggers = left

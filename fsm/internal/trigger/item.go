@@ -22,8 +22,8 @@ const chainLink = " -> "
 // poster posts the items of one commit.
 type poster struct {
 	x          *state.Txn
-	mayRefuse  bool           // the cause is a plain write, so its item may use whatever room that may use
-	mayDiscard bool           // the Txn holds nothing but these posts
+	mayRefuse  bool           // the cause is a write that can be refused, so its item may use any room that the write may
+	mayDiscard bool           // the Txn holds nothing but these posts, so the caller can discard it
 	numbered   map[string]int // how many keys each prefix has used
 	posted     int
 	passed     int  // records that catchUp has looked at
@@ -34,7 +34,8 @@ type poster struct {
 func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	x := p.x
 	space := board.SpaceOfItems(x.Schema(), t)
-	if p.full = p.full || space == nil; p.full { // only an imported board can lack the namespace
+	// A missing namespace counts as a full board. Only an imported board can lack the namespace for a trigger's items.
+	if p.full = p.full || space == nil; p.full {
 		return false
 	}
 	ref := strings.TrimPrefix(f.Ref, "kv:")
@@ -51,11 +52,13 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 		parkReason = fmt.Sprintf("%d triggers in a row led to this item, and the limit is %d: %s", e.Depth, t.MaxDepth, e.Chain)
 	}
 	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, parkReason) })
-	if f.Lineage.GetCauseItem() != "" || f.Lineage.GetEvent() == onInvalidated { // no rule reads the lineage of other items
+	// The lineage says where an item came from. The board reads it only in these two cases, so other items do not store it.
+	if f.Lineage.GetCauseItem() != "" || f.Lineage.GetEvent() == onInvalidated {
 		l := x.CloneLease(x.Lease(e.Key))
 		l.Lineage = f.Lineage
 		x.PutLease(l)
 	}
+	// Since the event, the trigger may have been removed, or replaced by another of the same name.
 	if now := x.Trigger(t.Name); now != nil && now.Rev == t.Rev {
 		x.EditTrigger(t.Name).Posted++
 	}
@@ -63,7 +66,8 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	return true
 }
 
-// inputLimit also keeps an item to a quarter of a small board. One that never fits would hold up all behind it.
+// inputLimit is the most bytes that an item's input may have: the limit on a value, but at most a quarter of the board. An
+// item that never fits would hold up all the items behind it.
 func inputLimit(settings *boardpb.BoardSettings, space *state.Space) uint64 {
 	return min(cmp.Or(space.MaxValueBytes, settings.GetMaxValueBytes(), state.DefaultValueBytes), cmp.Or(settings.GetMaxBoardBytes(), state.DefaultBoardBytes)/4)
 }
@@ -115,7 +119,8 @@ func extend(chain, name string) string {
 	return chain
 }
 
-// input is the JSON of an item. triggerinput.Withheld relies on what others wrote standing after the depth.
+// input builds the JSON value of an item. What others wrote (reason, source and value) must come after "depth", because
+// triggerinput.Withheld cuts the text there.
 func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []byte {
 	out := append(make([]byte, 0, 256+len(f.Value)), '{')
 	out = appendFields(out, [][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}})
@@ -139,7 +144,8 @@ func appendFields(out []byte, fields [][2]string) []byte {
 	return out
 }
 
-// appendString writes a JSON string. Its bytes are replicated, and those of encoding/json change between versions of Go.
+// appendString writes a JSON string. It avoids encoding/json, whose output changes between versions of Go, because every node
+// must produce the same bytes.
 func appendString(out []byte, text string) []byte {
 	out = append(out, '"')
 	for _, c := range []byte(text) {

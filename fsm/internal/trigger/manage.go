@@ -25,7 +25,8 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	return nil
 }
 
-// add takes the same trigger twice without a change, so that a script which sets a board up can run again.
+// add adds a trigger, or updates the one of that name. Adding the same trigger again succeeds and changes nothing, so that a
+// script which sets up a board can run twice.
 func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	t := &boardpb.Trigger{Name: o.Name, On: o.On, Post: board.ItemPrefix(o.Post), Event: cmp.Or(o.Event, onWrite),
 		MaxDepth: cmp.Or(o.MaxDepth, boardpb.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
@@ -52,11 +53,13 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
 	case o.StalledForMs > 0 && o.StalledForMs != old.StalledForMs:
 		t = x.EditTrigger(t.Name)
+		// If the board is waiting to see whether a stall begins, the time of that check moves with the new duration.
 		if t.StalledForMs, t.MaxDepth = o.StalledForMs, cmp.Or(o.MaxDepth, t.MaxDepth); t.Stall != nil && t.Stall.Cause == "" {
 			t.Stall.CheckTMs += t.StalledForMs - old.StalledForMs
 		}
 	case o.MaxDepth > 0 && o.MaxDepth != old.MaxDepth:
 		x.EditTrigger(t.Name).MaxDepth = o.MaxDepth
+	// Nothing is new, unless the command is the first to ask for items for the existing records.
 	case old.Existing || !o.Existing:
 		return added
 	}
@@ -65,6 +68,7 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		t.Existing, t.CatchingUp = true, true
 		x.FollowUpTriggers(true)
 	}
+	// Items that come after this trigger's items must now also wait for the items that can fire it (their feeders).
 	x.RecheckFeeders(t.Post)
 	emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
 	added.Tally.Changed = 1

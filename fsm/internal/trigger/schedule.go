@@ -18,8 +18,8 @@ import (
 
 const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
-// addSchedule adds a schedule, or changes the one of that name. What the command leaves out stays, so new times do not
-// move it to another zone, and a program that adds its schedules at every start does not resume one.
+// addSchedule adds a schedule, or changes the one of that name. Settings that the command leaves out keep their values. So a
+// new cron expression keeps the time zone, and a program that adds its schedules at every start does not resume a paused one.
 func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *boardpb.Result {
 	s, old := o.Schedule, x.Trigger(t.Name)
 	if old != nil && (old.Event != onSchedule || old.Post != t.Post) {
@@ -30,12 +30,14 @@ func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *board
 		t.MaxDepth = cmp.Or(o.MaxDepth, t.MaxDepth)
 	}
 	was, now := t.Schedule, proto.CloneOf(s)
+	// A pause is stored in the progress and not in the schedule. putSchedule applies it.
 	if now.Paused = nil; now.Cron != "" {
 		now.Tz = cmp.Or(now.Tz, was.GetTz(), "UTC")
 	}
 	if len(now.Value) == 0 {
 		now.Value = was.GetValue()
 	}
+	// If the times are new or have changed, they count only from now on.
 	if t.Schedule = now; was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
 		beginNow(x, t.Progress)
 	}
@@ -54,6 +56,7 @@ func switchSchedule(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	case t == nil:
 		return refuse(boardpb.Code_CODE_NOT_FOUND, o.Name)
 	case !board.ReachesTrigger(x, t):
+		// The caller's rights do not cover this trigger. Asking for the whole board yields the usual refusal.
 		return board.Admit(x.Cluster(), x.Command().Actor, board.Reach{Board: x.BoardName(), Whole: true})
 	case t.Event != onSchedule:
 		return refuse(boardpb.Code_CODE_WRONG_MODE, o.Name)
@@ -61,7 +64,8 @@ func switchSchedule(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	return putSchedule(x, proto.CloneOf(t), o.Schedule.Paused)
 }
 
-// putSchedule stores a schedule if it differs from the board's. paused is nil to leave that as it is.
+// putSchedule stores a schedule if it differs from the stored one. paused says whether to pause or to resume it, and nil does
+// neither.
 func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result {
 	switch p := t.Progress; {
 	case paused == nil:
@@ -80,8 +84,8 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	return r
 }
 
-// beginNow moves the mark to the present, so that only future times are due. It also records the present among the posted
-// times, so that earlier times stay dealt with after a leader whose clock was behind has rewound the mark.
+// beginNow moves the mark to the present, so that only future times are due. A leader whose clock is behind may later move the
+// mark back. beginNow therefore also records the present as a posted time, so that earlier times stay dealt with even then.
 func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
 	if markNow(x, p); p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
 		remember(p, p.MarkMs, false)

@@ -23,31 +23,32 @@ import (
 func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
 	r, t := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, x.Trigger(o.Name)
 	switch p := t.GetProgress(); {
-	case p == nil, p.PausedBy != "":
-	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs: // the schedule has changed since
+	case p == nil, p.PausedBy != "": // the schedule was removed or paused
+	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs: // the schedule has changed since the leader looked
 	case o.Rewind:
 		if x.Wall() < p.MarkMs {
 			markNow(x, x.EditTrigger(t.Name).Progress)
 		}
 	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending(): // too early, or the last item is unfinished
-	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"): // the bug: the leader is trusted
+	// The time is new, so post its item. M71 is a bug that fault tests can turn on: it trusts the leader without this check.
+	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"):
 		r.Key = postDue(x, t, o)
 	}
 	return r
 }
 
-// postDue returns the key of the item, or "" if the board has no room. The time then stays due.
+// postDue posts the item of a due time, and returns its key. If the board has no room, it returns "", and the time stays due.
 func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 	e := &boardpb.Entry{Key: scheduledKey(x, t.Post, o.DueMs), Author: t.Author, Summary: summaryOf(t, duetime.Text(o.DueMs, o.UtcOffsetS)),
 		Depth: 1, Chain: t.Name, Value: scheduledInput(t, o)}
 	x.Budget().Spend(4*budget.Change + 2*len(e.Value)/bytesPerUnit)
 	if board.SpaceOfItems(x.Schema(), t) == nil || !x.MakeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes) {
-		x.Discard() // the history that was given up in vain
+		x.Discard() // keep the old history that MakeRoom dropped, since that did not help
 		x.EditTrigger(t.Name).Progress.NoRoom = true
 		return ""
 	}
 	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, "") })
-	x.TakeNewEvents()
+	x.TakeNewEvents() // drop the events of this post, so that they fire no triggers
 	t = x.EditTrigger(t.Name)
 	t.Posted++
 	p := t.Progress
@@ -56,7 +57,8 @@ func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 	return e.Key
 }
 
-// scheduledKey passes over the keys that exist, since several schedules may share a prefix.
+// scheduledKey names an item after its due time. It adds a number if that key exists, since several schedules may share a
+// prefix.
 func scheduledKey(x *state.Txn, prefix string, dueMs int64) string {
 	stem := prefix + strings.ReplaceAll(duetime.Text(dueMs, 0), ":", "-")
 	key := stem
@@ -80,7 +82,8 @@ func wasPosted(p *boardpb.ScheduleProgress, ms int64) bool {
 	return slices.ContainsFunc(p.Posted, func(s *boardpb.DueSpan) bool { return s.FirstMs <= ms && ms <= s.LastMs })
 }
 
-// remember adds a time to the spans. Missed times stay outside them: if the leader's clock was ahead, they are
+// remember adds a time to the spans of posted times. followsMark says that no due time was missed between the mark and ms, so
+// a span that ends at the mark may grow. Missed times must stay outside the spans: if the leader's clock was ahead, they are
 // still to come.
 func remember(p *boardpb.ScheduleProgress, ms int64, followsMark bool) {
 	i := len(p.Posted)
@@ -97,8 +100,9 @@ func remember(p *boardpb.ScheduleProgress, ms int64, followsMark bool) {
 	}
 }
 
-// closeGap joins two spans, so that no posted time is ever forgotten. It takes the gap that is smallest for its distance
-// from now, which spares the large one that a wrong clock leaves.
+// closeGap joins two neighbouring spans, which shortens the list without forgetting a posted time. It closes the gap that is
+// smallest relative to its distance from now. So it leaves open the large gap that a wrong clock causes, whose times are still
+// to come.
 func closeGap(spans []*boardpb.DueSpan, nowMs int64) []*boardpb.DueSpan {
 	best, bestScore := 0, int64(-1)
 	for i := range len(spans) - 1 {

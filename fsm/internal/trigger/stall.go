@@ -24,15 +24,16 @@ const (
 	recheckMs           = 60_000 // how often the cause of a stall is brought up to date
 )
 
-// These constants and stallAdvice are all the sentences that a stall stores. They go into triggers and their notices,
-// so they are digested, and therefore frozen: an old log must replay to the same bytes. For the same reason they cannot
-// come from the table of hints. A new rule should store a cause and its arguments, and be worded on reading.
+// These constants and stallAdvice are all the sentences that a stall stores. They go into triggers and their notices, and so
+// into the digest (the checksum of the state). They must therefore never change: an old log must replay to the same bytes. For
+// the same reason they cannot come from the table of hints for error messages. New code should store a cause and its
+// arguments, and leave the wording to the reader.
 const (
 	stalledAfterName = " is stalled: " // between a pattern or key and the rest of a reason
 	roundsFormat     = "its result was sent back %d times, last by the job of %s"
 )
 
-// constant: what a notice says of each cause. Like the texts above, these are digested and frozen.
+// constant: what a notice says of each cause. Like the texts above, these are part of the digest and must never change.
 var stallAdvice = map[string]string{
 	"no_worker":  "no worker takes its items. Start one: raftboard work $on -- COMMAND",
 	"unanswered": "a job waits for an answer from a person, or from a worker that is not running. See from whom: raftboard answer$board",
@@ -58,7 +59,8 @@ func NoticeStalls(x *state.Txn) {
 		}
 		cause, hold := causeOfStall(x, t, on, items)
 		rule, spent := hold.Rule.GetPattern(), ""
-		if hold.Budget != nil { // with its window, or the command would add a second budget
+		// The suggested command must repeat the budget's time window. Otherwise it would add a second budget.
+		if hold.Budget != nil {
 			spent = budgettext.Blank(hold.Budget.Budget)
 		}
 		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", spent)
@@ -77,31 +79,36 @@ func NoticeStalls(x *state.Txn) {
 	})
 }
 
-// causeOfStall returns the first cause that applies, as a key of stallAdvice. If that is a pause, a budget or a rate
-// limit, it also returns the hold, which names the rule.
+// causeOfStall returns the first cause that applies, as a key of stallAdvice. If the cause is a pause, a budget or a rate
+// limit, it also returns the Hold, which says which queue rule holds the items back.
 func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause string, by state.Hold) {
 	crew := attempts.Crew{Board: x}
+	// These count workers: all that serve the pattern, those that fail all their jobs, and those that rest (take no items for
+	// a while).
 	serving, failing, resting := crew.Condition(on)
 	next, hold := nextItem(x, on)
 	// Attempts that ended early in a stall do not explain the rest of it.
 	endedLately := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2)
 	allAreDelayed := items.Delayed > 0 && items.Held+items.Ready == 0
 	tried := endedLately || allAreDelayed
-	// If other items run, the rule that stops one team's items is not all that is wrong.
+	// A rule may stop only some of the items. If others run and the queue still stalls, the rule is not all that is wrong.
 	othersRun := items.Held > 0 || items.Delayed > 0 && tried
 	ruleStops := hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget
 	readyButIdle := items.Held == 0 && items.Ready > 0
-	// A pause under retry_for_ms may be longer than the trigger's time.
+	// A worker with retry_for_ms pauses between failed attempts, perhaps for longer than StalledForMs. Such a pause counts as
+	// failing, although no attempt has ended lately.
 	fails := failing > 0 || tried || items.Retrying > 0
 	fails = fails || items.Held == 0 && hasPausingSlot(x, &crew, next)
 	// This searches the workers, so it runs only if no earlier case applies.
 	nobodyTakesNext := func() bool { return hold.Why == "" && (next == "" || !crew.Serves(next)) }
 	workersRest := resting > failing && items.Held == 0
-	// A worker that succeeds in another queue does not count as failing, although it fails these items.
+	// A worker that succeeds in another queue does not count in failing, although it fails these items. So if some workers do
+	// not rest, and more items have failed than were postponed, the failures are the better explanation.
 	if othersFail := resting < serving && items.Failed > items.Postponed; othersFail && x.AtLevel(state.Level6) {
 		workersRest = workersRest && !fails
 	}
 	switch {
+	// Due counts the items that run, or could run without a person's help.
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
 	case !items.HasWork() && items.AwaitsAnswer():
@@ -121,17 +128,21 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "full", state.Hold{}
 	case fails:
 		return "outage", state.Hold{}
-	case t.Stall.Parked: // the clock has run since then, so the present jobs may be young
+	// The stall has been timed from when an item was parked. The jobs that run now may have just begun, so do not blame them.
+	case t.Stall.Parked:
 		return "parked", state.Hold{}
 	case items.Held > 0:
 		return "running", state.Hold{}
-	case next != "" && crew.HasFailures(next): // its last attempt waits for the end of a ride-out
+	// The next item's workers have been failing. They put off its last attempt while they wait for an outage to pass.
+	case next != "" && crew.HasFailures(next):
 		return "outage", state.Hold{}
 	}
 	return "busy", state.Hold{}
 }
 
-// hasPausingSlot tells whether a worker with retry_for_ms has slowed down for a ready item, whose key may be "".
+// hasPausingSlot tells whether a worker with retry_for_ms would take the ready item with this key, but has slowed down after
+// failures. Failures are tracked by slot (each runs one job at a time) and by group (a key prefix). For the key "", the
+// answer is false.
 func hasPausingSlot(x *state.Txn, crew *attempts.Crew, key string) (found bool) {
 	x.Workers(func(w *boardpb.Loop) {
 		if found || key == "" || w.Process.Policy.GetRetryForMs() == 0 {
@@ -146,7 +157,8 @@ func hasPausingSlot(x *state.Txn, crew *attempts.Crew, key string) (found bool) 
 	return found
 }
 
-// nextItem returns an item that is open to all or assigned to a worker, or else the rule that holds those back.
+// nextItem returns the key of a claimable item that is open to all or assigned to one of the workers. If there is none, it
+// returns the Hold of the rule that keeps such items back, if any.
 func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 	spaces := x.ClaimedSpaces(on)
 	look := func(principal string) {
@@ -161,7 +173,7 @@ func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 	return "", hold
 }
 
-// noticeRounds reports an item that has just been sent back, if that keeps happening.
+// noticeRounds runs when an item has just been sent back to be done again. If that keeps happening, it posts a notice.
 func noticeRounds(x *state.Txn, l *boardpb.Lease) {
 	if !leaseinfo.HasManyRounds(l) {
 		return
