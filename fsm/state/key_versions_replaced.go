@@ -6,15 +6,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A full board makes room by giving up replaced versions, the one that was replaced first going first. This file keeps
-// them in that order. board.old has those that may go, and board.named those that an item still names as its input or
-// its result (see key_versions_retained.go).
+// A full board makes room by giving up versions that newer ones have replaced, in the order in which they were replaced. This
+// file keeps two lists in that order. board.old has the versions that may be given up. board.named has the "named" ones: those
+// that an item still refers to, for example as its input or its result (see key_versions_retained.go).
 
 // leaseSource gives the committed lease of a key, or nil.
 type leaseSource func(key string) *boardpb.Lease
 
-// followVersions updates both orders after a key has changed from old to k. A key that has been appended to is in neither.
+// followVersions updates board.old and board.named after a key has changed from old to k. Either may be nil. The versions of a
+// key that has been appended to are in neither list.
 func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
+	// known is the newest version before the change. lostTombstone says that the last version dropped was the record of a delete.
 	known, lostTombstone := uint64(0), false
 	if old != nil && !old.HasAppended() {
 		known = old.newest().Version
@@ -22,6 +24,7 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 		if k.HasAppended() {
 			gone = old.versions // none of its versions may be given up any more
 		}
+		// The newest version of old had not been replaced, so it is in neither list.
 		for i, e := range gone[:min(len(gone), len(old.versions)-1)] {
 			r := replaced{old.versions[i+1].Rev, e.Version, b.keyRef(key)}
 			if !b.old.Delete(r) {
@@ -33,6 +36,7 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 	if k == nil || k.HasAppended() || !b.setLike(key) {
 		return
 	}
+	// Each iteration handles version i-1, which version i has replaced. The first two cases enter a newly replaced version.
 	for i := len(k.versions) - 1; i > 0; i-- {
 		b.meter.spend(1)
 		switch r := (replaced{k.versions[i].Rev, k.versions[i-1].Version, b.keyRef(key)}); {
@@ -40,13 +44,15 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 			b.named.Set(r)
 		case k.versions[i].Version > known:
 			b.old.Set(r)
-		case k.deleted() > known && b.named.Len() > 0: // nothing before a new tombstone is named
+		case k.deleted() > known && b.named.Len() > 0: // the key was just deleted, so no earlier version stays named
 			b.refile(key, k, i-1, lease)
 		default:
-			i = 0
+			i = 0 // ends the loop: the older versions are in the right list already
 		}
 	}
-	if lostTombstone && len(k.versions) > 1 { // for an item of feature level 1, that tombstone told which version is its input
+	// An item of feature level 1 does not record its input, which counts as the first version after the last tombstone. With that
+	// tombstone dropped, the oldest version must be judged again.
+	if lostTombstone && len(k.versions) > 1 {
 		b.refile(key, k, 0, lease)
 	}
 }
@@ -55,7 +61,7 @@ func (b *board) isNamed(key string, k *Key, i int, lease leaseSource) bool {
 	return leaseTable.on(b).len() > 0 && isNamed(k, key, k.versions[i].Version, k.versions[i].writtenFor, lease)
 }
 
-// refile moves a replaced version to the order that it now belongs to, if it is in the other one.
+// refile moves the replaced version at index i between board.old and board.named, if it is in the wrong one.
 func (b *board) refile(key string, k *Key, i int, lease leaseSource) {
 	from, to := &b.named, &b.old
 	if b.isNamed(key, k, i, lease) {
@@ -66,7 +72,7 @@ func (b *board) refile(key string, k *Key, i int, lease leaseSource) {
 	}
 }
 
-// followNames refiles the versions that an item has begun or ceased to name.
+// followNames refiles the versions that an item has begun or ceased to name. own is the item's own key.
 func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
 	changedNames(item, own, old, l, func(key string, version uint64) {
 		if k := b.key(key); version < k.NewestVersion() && k.Retains(version) {
@@ -75,14 +81,14 @@ func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
 	})
 }
 
-// oldestFirst calls each for the versions and states that this Txn may give up, from x.oldFrom on. Below feature level 3
-// that includes the versions that items name.
+// oldestFirst calls each for the replaced versions, and the earlier states of leases and phases, that this Txn may give up,
+// starting at x.oldFrom. Below feature level 3 that includes the named versions, so it then merges the two lists.
 func (x *Txn) oldestFirst(each func(replaced) bool) {
 	if x.AtLevel(Level3) || x.b.named.Len() == 0 {
 		x.b.old.Ascend(x.oldFrom, each)
 		return
 	}
-	from, more := x.oldFrom, true // where the named ones go on
+	from, more := x.oldFrom, true // from is where the walk through board.named continues
 	namedBefore := func(end replaced) {
 		x.b.named.Ascend(from, func(r replaced) bool {
 			if r.Before(end) {

@@ -9,12 +9,13 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item names versions: its input, its result, and while it is unfinished the partial work of its
-// attempts. From feature level 3 on the board keeps a version for as long as an item names it.
+// An item refers to some versions of keys: its input, its result, and while it is unfinished the partial work of its attempts.
+// This file says that the item "names" those versions. From feature level 3 on, the board keeps a version for as long as an item
+// names it.
 //
-// A key's history has no gaps, because reads of earlier revs rest on that. So when a named version has to leave the
-// history, it is spared: it moves to a table of its own, and goes on counting against the board's cap. Until then it
-// stands in board.named instead of board.old, so that making room does not find it.
+// A key's history has no gaps, because reads of earlier revs rely on that. So when a named version has to leave the history, it
+// is "spared": it moves to sparedTable, and goes on counting against the board's size cap. While a replaced version is named and
+// still in the history, it is listed in board.named instead of board.old, where a full board looks for versions to give up.
 
 var sparedTable = new(plainTable[*packed]) // constant: by key and version; their digests are the table's
 
@@ -41,9 +42,10 @@ func (s *State) loadPackedSpared(b *board, p *packed) Sum {
 	return sum
 }
 
-// namedRefs lists the versions that an item names beside its input. For a done item that is its result. For another one
-// it is its partial work and the result that was sent back. Both lists include the replaced inputs that these were made from.
-// A free key that nobody posted names nothing, since a full board may forget its whole record. room saves an allocation.
+// namedRefs lists the versions that an item names beside its input. For a done item, that is its result. For any other item, it
+// is its partial work and the result that a retry has sent back. If that work was made from an input that has been replaced
+// since, the old input is listed too. A free key that nobody posted names nothing, since a full board may forget its whole
+// record. room is memory for a list of one ref, which saves an allocation.
 func namedRefs(l *boardpb.Lease, room *[1]string) []string {
 	switch {
 	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE:
@@ -75,7 +77,8 @@ func splitRef(ref string) (key string, version uint64) {
 // isNamed tells whether an item names a version of k. Only two items can: the one under the same key, and the
 // one that the version was written for. No version from before the key's last delete is named.
 func isNamed(k *Key, key string, version uint64, writtenFor func() string, lease func(key string) *boardpb.Lease) bool {
-	// A restored input may have the number of a dropped tombstone, which a node that loaded a snapshot does not know.
+	// The test is < and not <=, because a restored input (see RestoreInput) may have the same number as a dropped tombstone. A
+	// node that has loaded a snapshot does not know of that tombstone, and all nodes must give the same answer.
 	if k == nil || version < k.deleted() {
 		return false
 	}
@@ -90,7 +93,8 @@ func isNamed(k *Key, key string, version uint64, writtenFor func() string, lease
 	return item != "" && item != key && slices.ContainsFunc(namedRefs(lease(item), new([1]string)), same)
 }
 
-// changedNames calls each for the versions that only one of two states of an item names. k is the item's key.
+// changedNames calls each for the versions that are named by old or by l, two states of one item, but not by both. k is the
+// item's key.
 func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key string, version uint64)) {
 	if was, is := PostedVersion(old, k), PostedVersion(l, k); was != is {
 		each(key, was)
@@ -109,7 +113,7 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 	}
 }
 
-// IsNamed tells whether the board has to keep a version because an item or a wait names it.
+// IsNamed tells whether the board has to keep a version, because an item names it or a waiting job has pinned it.
 func (x *Txn) IsNamed(e *boardpb.Entry) bool {
 	k := x.Key(e.Key)
 	return x.AtLevel(Level3) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
@@ -138,12 +142,12 @@ func (x *Txn) recordPostedVersion(key string, k *Key) {
 	}
 }
 
-// RestoreInput gives an item its input back, which the board has dropped below feature level 3. The caller fills in
-// what was written.
+// RestoreInput gives an item its input back, as a spared version. Below feature level 3, the board could drop an input. The
+// caller fills in the content of e, and RestoreInput adds the version, the rev, the times and the author.
 func (x *Txn) RestoreInput(e *boardpb.Entry) {
 	k := x.Key(e.Key)
 	x.recordPostedVersion(e.Key, k)
-	e.Version, e.Rev = x.Lease(e.Key).PostedVersion, k.versions[0].Rev // it goes before the history
+	e.Version, e.Rev = x.Lease(e.Key).PostedVersion, k.versions[0].Rev // a spared version is no newer than the history
 	e.TMs, e.WallMs, e.ActingFor = x.T(), x.Wall(), x.actingBy()
 	e.Author, e.Loop = x.author()
 	x.head.addVersion(e)
@@ -162,6 +166,8 @@ func (x *Txn) releaseSpared() {
 			sparedTable.put(x, at, nil, true)
 		}
 	}
+	// The candidates are the versions that this Txn has spared, those that a changed item or wait may have stopped naming, and
+	// all spared versions of a key that this Txn has deleted.
 	for _, ch := range sparedTable.staged(x).list {
 		if !ch.drop {
 			release(ch.v.key(), ch.v.Version)
@@ -178,7 +184,7 @@ func (x *Txn) releaseSpared() {
 	}
 }
 
-// commitSpared also updates the indexes of citations and invalidations for the spared versions.
+// commitSpared commits the staged changes of sparedTable, and updates the indexes of citations and invalidations.
 func (x *Txn) commitSpared(at uint64) {
 	list := sparedTable.staged(x).list
 	var dropped []*boardpb.Entry
@@ -224,7 +230,7 @@ func (x *Txn) packedAt(key string, version uint64) *packed {
 	return p
 }
 
-// Spared calls each for the spared versions of a key, which it must not change. What this Txn staged does not show.
+// Spared calls each for the spared versions of a key. each must not change them. What this Txn staged does not show.
 func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
 	x.eachSpared(key, func(p *packed) bool { return each(p.entry()) })
 }
@@ -278,7 +284,8 @@ func (f *forking) spared() {
 	})
 }
 
-// needNamed fails the read of an earlier rev if an item of then has lost its input or its result since.
+// needNamed makes a read of an earlier rev fail if the board has since dropped the input or the result that the item had then. l
+// is the item as it was at that rev.
 func (b *Board) needNamed(l *boardpb.Lease) {
 	today := b.Today()
 	lost := func(key string, version uint64) bool {
@@ -288,6 +295,8 @@ func (b *Board) needNamed(l *boardpb.Lease) {
 	if now == nil || now.Rev <= b.Rev() {
 		return
 	}
+	// Three versions may be lost, if the item no longer names them: its input, its result, and the replaced input that its result
+	// was made from.
 	if input := PostedVersion(l, b.Key(l.Key)); input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input) ||
 		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) ||
 		isDone(l) && leaseinfo.ReplacedInput(l) != leaseinfo.ReplacedInput(now) && lost(splitRef(leaseinfo.ReplacedInput(l))) {

@@ -4,9 +4,9 @@ import boardpb "raftboard/fsm/pb"
 
 const attemptCountingTag = 14 // the tag of these fields in the encoding of a lease; see attemptInputTag
 
-// writeAttemptCounting encodes two fields of a lease's earlier attempts, for its digest and its stored form: whether an
-// attempt was refunded, and how many attempts between it and the next one have left the list. The numbers of the
-// attempts follow from these.
+// writeAttemptCounting encodes two fields of each earlier attempt in l.Previous, for the lease's digest and its stored form.
+// Refunded says that the attempt does not count against the item's limit of attempts. DroppedAfter is how many counted attempts
+// between this one and the next were dropped from l.Previous. The number of each attempt follows from these two fields.
 func (e *encoder) writeAttemptCounting(l *boardpb.Lease) {
 	for i, p := range l.Previous {
 		if p.Refunded || p.DroppedAfter > 0 {

@@ -6,8 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file keeps the orders that are derived from leases: the deadlines of the cluster and of each board, and the
-// leases that each loop holds.
+// This file keeps three sorted indexes, or orders, that are derived from leases: the deadlines of the cluster, the deadlines of
+// each board, and the leases that each loop (a client's session) holds.
 
 // leaseDeadline is when the board must act on a lease record by itself: when a held lease runs out, or a delay ends.
 func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
@@ -51,8 +51,8 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 // end before anybody reads those orders, so the work is put off. Whoever reads the orders must call sortGrants first.
 type newGrants struct {
 	byRecord map[*packed]newGrant
-	floor    int64 // no deadline of these grants is earlier
-	exact    bool  // one of them has its deadline exactly at floor
+	floor    int64 // no grant has a deadline before floor
+	exact    bool  // some grant is known to have its deadline exactly at floor
 }
 
 type newGrant struct {
@@ -60,10 +60,10 @@ type newGrant struct {
 	deadline int64
 }
 
-// maxNewGrants keeps sortGrants near a millisecond.
+// maxNewGrants limits the work that is put off, so that sortGrants takes about a millisecond at most.
 const maxNewGrants = 1024
 
-// earliest is the first deadline. There must be a grant.
+// earliest is the first deadline among the grants. There must be at least one grant.
 func (g *newGrants) earliest() int64 {
 	if !g.exact {
 		g.floor, g.exact = math.MaxInt64, true
@@ -93,6 +93,7 @@ func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
 // forgetStored undoes rememberLater.
 func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
 	g := &s.grants
+	// The boards match only if the lease is still among the new grants of b. It is then in none of the orders yet.
 	if grant := g.byRecord[stored]; grant.b == b {
 		delete(g.byRecord, stored)
 		g.exact = g.exact && grant.deadline > g.floor
@@ -101,9 +102,10 @@ func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
 	}
 }
 
+// sortGrants enters all new grants into the orders.
 func (s *State) sortGrants() {
 	var l boardpb.Lease
-	for stored, grant := range s.grants.byRecord { // the orders come out the same in any sequence
+	for stored, grant := range s.grants.byRecord { // the map's random order does not affect the result
 		stored.readLease(&l)
 		l.Key = grant.b.keptKey(l.Key)
 		s.rememberLease(grant.b, &l)
@@ -111,7 +113,8 @@ func (s *State) sortGrants() {
 	clear(s.grants.byRecord)
 }
 
-// sortDueGrants is enough for a reader of the deadlines that have passed.
+// sortDueGrants calls sortGrants only if a new grant may be due. That is enough for a caller that reads only deadlines that have
+// passed.
 func (s *State) sortDueGrants() {
 	if len(s.grants.byRecord) > 0 && s.Passed(s.grants.floor) {
 		s.sortGrants()

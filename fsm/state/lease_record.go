@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A lease record says where an item stands, or who holds a key. It keeps its earlier states for reads of earlier revs.
-// This file stores, loads and decodes those records. record_folded.go has the compact form of most done items.
+// A lease record has the status of an item, or says who holds a key. It keeps its earlier states for reads of earlier revs. This
+// file stores, loads and decodes those records. Most done items are "folded": one compact record stands for all three of their
+// states, which are ready, held and done (see record_folded.go).
 
 var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: by key
 
@@ -45,7 +46,7 @@ func (s storedLease) earlier() int {
 	return 0
 }
 
-// leaseStates lists the states of a record. For a folded one it makes them anew, with the digests that they have on a board.
+// leaseStates lists the states of a record. It rebuilds those of a folded record, and needs the board's name for their digests.
 func leaseStates(s storedLease, board string) leaseRecord {
 	switch {
 	case s.past != nil:
@@ -70,7 +71,8 @@ func (s storedLease) eachReplacement(each func(by uint64)) {
 	}
 }
 
-// putLease stores the states of a lease. It copies a short list of earlier states, because that may be in Txn.shortPast.
+// putLease stores the states of a lease. It copies a short list of earlier states, because the caller may have built that list in
+// the scratch array Txn.shortPast.
 func (b *board) putLease(at uint64, key string, rec leaseRecord) {
 	if len(rec.past.versions) == 0 {
 		leaseTable.on(b).link(key, &version[storedLease]{stamp: at, value: storedLease{now: rec.now}})
@@ -86,7 +88,7 @@ func (b *board) putLease(at uint64, key string, rec leaseRecord) {
 
 func (b *board) packedLease(key string) *packed { return b.storedLease(key).now }
 
-// lease makes a message of the committed lease of a key, or returns nil.
+// lease decodes the committed lease of a key, or returns nil.
 func (b *board) lease(key string) *boardpb.Lease { return b.packedLease(key).lease() }
 
 // unpackedLeases are the committed leases that the open Txn has read, as messages from the pool.
@@ -120,9 +122,10 @@ func (x *Txn) LeaseBefore(key string) *boardpb.Lease {
 	return l
 }
 
-// storeLease gives a lease record its next state, or drops it if that is nil.
+// storeLease makes l the next state of a lease record, or drops the record if l is nil.
 func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 	b, e, was := x.b, &x.s.enc, x.b.storedLease(key)
+	// No earlier state is kept if the record is new, is dropped, or was dropped and made again in this Txn.
 	if was.now == nil || begunAnew(was.now, l) {
 		was.eachReplacement(func(by uint64) { b.old.Delete(replaced{by, ofLease, b.keyRef(key)}) })
 		if l == nil {
@@ -138,8 +141,11 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 		next.past.versions = append(x.shortPast[:0], next.past.versions...)
 		defer clear(x.shortPast[:])
 	}
+	// The record can fold if l will be its third state.
 	folds := mayFold(l) && len(before.past.versions) == 1 && before.now.Rev != l.Rev
-	if folds { // so that the done state is not packed only to be thrown away
+	// succeed makes its last argument the present state. Packing l would be wasted if the record then folds, so a bare header
+	// stands in for l.
+	if folds {
 		x.doneHeader = leaseHeader(l, e.lease(b.name, l))
 		succeed(x, stateOf{ofLease, key}, &next, before.now, &x.doneHeader)
 	} else {
@@ -152,6 +158,7 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 		}
 	}
 	if folds {
+		// The record did not fold after all, so the bare header must give way to the whole state.
 		next.now = e.packLease(b.name, l)
 	}
 	b.putLease(at, key, next)
@@ -159,7 +166,8 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 
 // loadLease adds states of one lease, oldest first.
 func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
-	was := b.storedLease(key) // only a forged file has states of one lease that do not come in a row
+	// The record exists already only if the file is forged: in a real snapshot, all states of one lease come in a row.
+	was := b.storedLease(key)
 	rec := leaseStates(was, b.name)
 	if was.now != nil {
 		s.forgetLease(b, was.now.lease())
@@ -203,7 +211,7 @@ func (k *leasePeek) of(p *packed) *boardpb.Lease {
 	switch {
 	case p == nil:
 		return nil
-	case p == k.from:
+	case p == k.from: // k.lease holds it already
 	case p.large() != nil:
 		p.readLease(&k.lease)
 	case p.isFolded():
@@ -220,7 +228,8 @@ func (k *leasePeek) of(p *packed) *boardpb.Lease {
 // attemptRoom is the memory for the earlier attempts of one lease.
 type attemptRoom []*boardpb.Previous
 
-// extend adds one attempt, which the caller must overwrite, to a list that this room has made. A nil room allocates it.
+// extend adds one attempt to a list that earlier calls of extend have built. The attempt may hold old data, so the caller must
+// overwrite it. If room is nil, extend allocates a new attempt.
 func (room *attemptRoom) extend(list []*boardpb.Previous) []*boardpb.Previous {
 	if room == nil {
 		return append(list, new(boardpb.Previous))

@@ -11,10 +11,10 @@ import (
 // replays as it ran.
 const Level2 = 2
 
-// Level3 brought steering, locks on paths and the memory budget.
+// Level3 brought steering (cancel, retry and edit of items), locks on paths and the memory budget.
 const Level3 = 3
 
-// Level4 brought triggers, attachments, logs and landing.
+// Level4 brought triggers, attachments, logs, and the landing of a job's work in a repository.
 const Level4 = 4
 
 // Level5 brought steps, budgets and the lineage of items.
@@ -32,7 +32,7 @@ func (x *Txn) AtLevel(level uint32) bool { return x.s.AtLevel(level) }
 // AtLevel tells whether the cluster had reached a feature level when the View was made.
 func (b *Board) AtLevel(level uint32) bool { return b.view.cluster.Level >= level }
 
-// isLevel2Field lists the fields of stored records that feature level 1 does not have.
+// isLevel2Field tells whether d is a field of a stored record that feature level 1 does not have.
 func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 	switch n := d.Number(); d.ContainingMessage().Name() {
 	case "SnapshotRecord":
@@ -67,29 +67,32 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 	return false
 }
 
-// isLevel3Field lists the fields of stored records that feature level 2 does not have.
+// isLevel3Field tells whether d is a field of a stored record that feature level 2 does not have.
 func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 	return isAddedField(d, firstLevel3Field) || isLevel4Field(d)
 }
 
-// isLevel4Field lists the fields that feature level 3 does not have.
+// isLevel4Field tells whether d is a field that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	// These fields have lower numbers than the operations of a Command, so firstLevel4Field cannot cover them.
+	// firstLevel4Field marks all fields of a message from some number on. It cannot cover these three, because their numbers are
+	// lower than those of a Command's older operations.
 	isAddedByName := d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments"
 	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) || isAddedByName
 }
 
-// isLevel5Field lists the fields that feature level 4 does not have.
+// isLevel5Field tells whether d is a field that feature level 4 does not have.
 func isLevel5Field(d protoreflect.FieldDescriptor) bool {
 	return isAddedField(d, firstLevel5Field) || isLevel6Field(d)
 }
 
-// isLevel6Field lists the fields that feature level 5 does not have.
+// isLevel6Field tells whether d is a field that feature level 5 does not have.
 func isLevel6Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel6Field) }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
-		return false // its field note has a number above those of the arms
+		// Only the fields of the oneof, which are the kinds of record, count. The field "note" has a higher number than those,
+		// and would otherwise be taken for a new kind.
+		return false
 	}
 	first, extended := firstAdded[d.ContainingMessage().Name()]
 	return extended && d.Number() >= first
@@ -225,6 +228,8 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
+// The kinds of follow-up are numbered in the order in which they were added: triggersLeft is the last kind of level 4, and
+// stepsLeft the last of level 5.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
 	case r.GetFollowUp().GetKind() > stepsLeft, hasField(r.ProtoReflect(), isLevel6Field):
@@ -241,11 +246,11 @@ func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	return 1
 }
 
-// hasField tells whether a message sets a field, at any depth, for which the function is returns true.
+// hasField tells whether a message sets a field, at any depth, that passes the test "is".
 func hasField(m protoreflect.Message, is func(protoreflect.FieldDescriptor) bool) (found bool) {
 	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch found = is(d); {
-		case found, d.Message() == nil:
+		case found, d.Message() == nil: // there is no need, or no nested message, to descend into
 		case d.IsList():
 			for i := 0; i < v.List().Len() && !found; i++ {
 				found = hasField(v.List().Get(i).Message(), is)

@@ -14,14 +14,15 @@ import (
 // All of them need feature level 5. In these files, a follower is an item that comes after others.
 
 // lineageIndex is what a board derives for the rules of lineage.
+// A firing is a stored event for which triggers still have to post items. They "owe" those items.
 type lineageIndex struct {
 	triggered links          // from an item to those that triggers have posted for its results
-	firings   links          // the same for firings (see trigger_firing.go), and also from the refs of their causes
+	firings   links          // from an item, and from the ref of a cause, to its firings (see trigger_firing.go)
 	owed      totals         // how many items triggers owe, by the prefix of their keys
 	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
-	unmatched followerCounts // pending followers that wait for a first match, by pattern
+	unmatched followerCounts // pending followers that wait for a pattern's first item, by pattern
 	held      followerCounts // followers that run, by pattern
-	parked    followerCounts // followers that are parked, by entry of after
+	parked    followerCounts // followers that are parked, by each key or pattern in their After
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
@@ -34,7 +35,8 @@ func (c *followerCounts) add(entry string, n int) {
 	if *c == nil {
 		*c = followerCounts{}
 	}
-	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 { // the key must not keep the record that it was read from
+	// entry may point into a stored record. The clone keeps the map from holding that record in memory.
+	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 {
 		delete(*c, entry)
 	}
 }
@@ -63,12 +65,16 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	if !hasLineage(l) || !x.AtLevel(Level5) {
 		return
 	}
+	// Only a pending follower waits for a feeder.
 	if l.Lineage.GetFeeder() != "" && len(activeAfter(l)) == 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })
 	}
+	// SparedFor and StatusRev are valid for one status only.
 	if v := l.Lineage; (v.GetSparedFor() != "" || v.GetStatusRev() > 0) && old.Status() != l.Status() {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.SparedFor, v.StatusRev = "", 0 })
 	}
+	// A follower that is new, retried or edited joins the runs of its patterns (see lineage_runs.go). Unless it is new, it also
+	// forgets what the last search for a feeder has found.
 	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
 		if x.joinRuns(l); old.GetPosted() {
 			lineage.Change(l, func(v *boardpb.Lineage) {
@@ -95,12 +101,14 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	}
 }
 
-// NoteCompletion runs before a held item becomes done. resultRef is "" if it has no result. It returns the item to go on with.
+// NoteCompletion runs before a held item becomes done. resultRef is "" if the item has no result. It returns l or a changed copy,
+// which the caller must use from then on.
 func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease {
 	if !x.AtLevel(Level5) {
 		return l
 	}
-	if !isEmpty(x, jobWaitTable) { // the waits for it are told as soon as it is staged
+	// Jobs that wait for this item are told as soon as it is staged, so it needs its ResultRef already.
+	if !isEmpty(x, jobWaitTable) {
 		l = x.CloneLease(l)
 		l.ResultRef = resultRef
 	}
@@ -124,13 +132,15 @@ func (x *Txn) noteRemoval(l *boardpb.Lease) {
 	if isDone(l) && x.AtLevel(Level5) {
 		x.countGone(l)
 		x.handDownCause(l)
-		if l.ResultRef != "" && hasLineage(l) { // the commit will walk these refs, and a purge must stop within its work budget
+		// The commit will walk the refs that the result was made from. That work is charged now, so that a purge stops within its
+		// work budget.
+		if l.ResultRef != "" && hasLineage(l) {
 			x.s.budget.Spend(5 * budget.Read * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
 		}
 	}
 }
 
-// followLineage keeps the indexes after a committed change of an item. Either state may be nil.
+// followLineage updates the indexes after a committed change of an item. Either state may be nil.
 func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	if !hasLineage(old) && !hasLineage(l) {
 		return
@@ -162,8 +172,8 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 	})
 }
 
-// ItemsOf calls each for the items that one source of the item user stands for, in the order of their keys, starting at
-// from. It uses one message for all.
+// ItemsOf calls each for the items that a source stands for, in the order of their keys, starting at from. user is the item that
+// has this source. All calls get the same Lease message, so each must not keep it.
 func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string, each func(*boardpb.Lease) bool) {
 	p, _ := ParsePattern(source.Name)
 	b.PeekLeases(max(p.Prefix(), from), func(key string, l *boardpb.Lease) bool {
@@ -174,7 +184,8 @@ func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string,
 	})
 }
 
-// itemOf is the item that a source without a star stands for, or nil. It is valid until the next call.
+// itemOf is the item that a source of user stands for, or nil. The source must be a key and not a pattern. The result is valid
+// until the next call.
 func (x *Txn) itemOf(user *boardpb.Lease, source lineage.Source) *boardpb.Lease {
 	l := x.source.of(x.b.packedLease(source.Name))
 	if staged := leaseTable.staged(x).lookup(source.Name); staged != nil {

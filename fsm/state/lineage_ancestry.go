@@ -13,21 +13,23 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// When a record is invalidated, whatever was made from it is flagged too. Citations alone do not say what that is: a
-// result also rests on the results that its item began with, and a removed version takes its citations with it.
-// An Ancestry is the record that stores both for one version.
+// When a record is invalidated, whatever was made from it, or "rests on" it, is flagged too. Citations alone cannot find all of
+// that, for two reasons. A result also rests on the results that its item began with. And when a version is removed, its
+// citations are lost. An Ancestry is a record that stores these missing links for one version.
 //
-// A version that is removed leaves an Ancestry behind in two cases: something cites it, or another Ancestry names it and
-// it rests on anything itself. So nothing is known of a cited version that is gone and has no Ancestry. One that only an
-// Ancestry names is known to be valid.
+// A removed version leaves an Ancestry behind in two cases: if something cites the version, or if another Ancestry lists it and
+// the version itself rests on something. So if a removed version has no Ancestry, there are two readings. If it is cited, nothing
+// is known of it. If it is only listed in an Ancestry, it rested on nothing and is known to be valid.
 
 var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: by ref
 
 const (
-	maxListedInputs = 1024 // items that an Ancestry lists for the patterns of one follower; a reader follows larger patterns through the items that remain
-	maxListedLinks  = 4096 // the items of a pattern times its pending followers
+	// An Ancestry lists at most maxListedInputs items for the patterns that its item comes after. For a larger pattern it stores
+	// only the pattern, and a reader looks at those of its items that are still on the board.
+	maxListedInputs = 1024
+	maxListedLinks  = 4096 // limits the items of a pattern times the pending items that come after it
 	maxListingScan  = 32 * maxListedInputs
-	maxInherited    = 512 // records that the removal of a version looks through, beyond those that the version names
+	maxInherited    = 512 // how many indirect sources the removal of a version looks through
 	ancestryMemory  = 384
 )
 
@@ -52,28 +54,33 @@ func (e *encoder) ancestry(board string, v *boardpb.Ancestry) Sum {
 
 func keyRef(key string, version uint64) string { return Ref{RefKey, key, version}.String() }
 
-// recordAncestry stores what the result of a held item rests on. The result of a triggered item cites its cause instead.
+// recordAncestry stores what the result of a held item rests on. It leaves out the record that made a trigger post the item,
+// because a citation covers that. lostInputs says that some inputs were removed while the item ran.
 func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool) {
 	v := &boardpb.Ancestry{Ref: keyRef(splitRef(resultRef)), Incomplete: lostInputs, Rev: x.Rev()}
 	add := func(item *boardpb.Lease) {
 		x.s.budget.Spend(3 * budget.Read)
 		if item.GetResultRef() != "" {
 			v.Refs = append(v.Refs, keyRef(splitRef(item.ResultRef)))
-			v.Incomplete = v.Incomplete || lineage.StatusRev(item) > lineage.StatusRev(l) && lineage.OutdatedBy(l) != "" // it began with an earlier one
+			// If the source was done again after l was granted, l began with an earlier result, which is not listed.
+			v.Incomplete = v.Incomplete || lineage.StatusRev(item) > lineage.StatusRev(l) && lineage.OutdatedBy(l) != ""
 		} else if sentBack := item.GetRetried(); sentBack.GetRev() > lineage.StatusRev(l) && sentBack.ResultRef != "" {
+			// The source's result was sent back by a retry while l ran, so l began with that result.
 			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
 		}
 	}
 	input := x.HeaderAt(l.Key, l.PostedVersion)
 	posterCited := len(input.GetCites()) > 0 && !input.Triggered
+	// The item's own input matters only if its poster cited something, or if it is invalidated.
 	if posterCited || input != nil && x.Invalidation(EntryRef(input)) != nil {
 		v.Refs = append(v.Refs, EntryRef(input))
 	}
 	room := maxListedInputs
 	for source := range lineage.Sources(l) {
 		switch {
-		case source.Link == lineage.Trigger:
+		case source.Link == lineage.Trigger: // a citation covers it
 		case x.s.budget.Overdrawn(), source.IsPattern() && !x.listInputs(x.afterGroup(source.Name), &room, add):
+			// The work budget is used up, or listInputs could not add all items of the pattern. Only the name is stored.
 			v.Patterns = append(v.Patterns, source.Name)
 		case !source.IsPattern():
 			add(x.itemOf(l, source))
@@ -85,8 +92,9 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 	}
 }
 
-// restOnInput runs when a version is invalidated. If that is the input of a done item, the result now rests on it.
-// To store this for every result would cost all items a record.
+// restOnInput runs when a version is invalidated. If that version is the input of a done item, it adds the version to the
+// Ancestry of the item's result. This link is stored only now, because storing it at each completion would cost every item a
+// record.
 func (x *Txn) restOnInput(ref string) {
 	key, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
 	l := x.Lease(key)
@@ -190,7 +198,7 @@ func (b *board) keeps(ref string) bool {
 	return at.Kind == RefMessage || b.key(at.Key).Retains(at.Number) || b.spares(at.Key, at.Number)
 }
 
-// isCited tells whether a version or a message cites a ref, or an item that a trigger owes is going to.
+// isCited tells whether a version or a message cites a ref, or whether a trigger has yet to post an item that will cite it.
 func (b *board) isCited(ref string) (cited bool) {
 	eachPair(&b.citing, ref+"\x00", func(_, _ string) bool { cited = true; return false })
 	return cited || b.lineage.firings.has(ref)

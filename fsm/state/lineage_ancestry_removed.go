@@ -13,11 +13,12 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// An invalidation must reach whatever was made from a record, even through versions that the board has removed since.
-// This file stores what a version rested on, as an Ancestry, when that version is removed. See lineage_ancestry.go.
+// An invalidation must reach whatever was made from a record ("rests on" it), even through versions that the board has removed
+// since. So when a version is removed, this file stores what it rested on, as an Ancestry record. See lineage_ancestry.go.
 
 // droppedVersions lists the headers of the versions that this Txn gives up, by ref, if anything may rest on them.
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
+	// The sum is 0 if the board has no citation, no item that a trigger has yet to post, and no Ancestry.
 	if x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory == 0 || !x.AtLevel(Level5) {
 		return nil
 	}
@@ -50,8 +51,10 @@ func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 		newestFirst := func(a, b string) int {
 			return cmp.Or(cmp.Compare(dropped[b].Rev, dropped[a].Rev), strings.Compare(a, b))
 		}
-		for _, ref := range slices.SortedFunc(maps.Keys(dropped), newestFirst) { // a new record may name an older version
+		// The newest version goes first, because its new Ancestry may list an older dropped version, which then needs one too.
+		for _, ref := range slices.SortedFunc(maps.Keys(dropped), newestFirst) {
 			if cited := b.isCited(ref); (cited || index.naming.has(ref)) && !b.keeps(ref) {
+				// An empty Ancestry is stored only for a cited version, or to replace an older Ancestry.
 				if v := x.inherit(dropped[ref], dropped); cited || !isEmptyAncestry(v) || b.ancestryOf(ref) != nil {
 					x.storeAncestry(at, ref, v)
 				}
@@ -83,19 +86,22 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 	}
 	hasKnownSources := func(ref string) bool { return dropped[ref] != nil || b.ancestryOf(ref) != nil }
 	expand(v.Ref)
+	// own is the number of records that the version rests on directly. expand appends the indirect ones to todo.
 	for i, own := 0, len(todo); i < len(todo); i++ {
 		ref := todo[i]
 		_, invalid := markTable.on(b).get(ref)
-		// Far beyond the work budget, the walk also stops at a removed version, because to name its record is cheaper.
+		// The walk stops at a record that the board still has. Far beyond the work budget, it also stops at a removed version
+		// whose sources are known, because listing that version is cheaper than walking through it.
 		stopsHere := b.keeps(ref) || x.s.budget.Overdrawn() && hasKnownSources(ref)
 		switch room := max(own, MaxCites) - len(v.Refs); {
 		case stopsHere && room > 0, invalid && room > -MaxRestsOn: // invalidated records may exceed the usual limit
 			v.Refs = append(v.Refs, strings.Clone(ref))
 		case stopsHere, invalid: // the list is full
 			v.Incomplete = true
-		case cited[ref] && !hasKnownSources(ref): // it has gone without a trace
+		case cited[ref] && !hasKnownSources(ref): // it was removed, and left no Ancestry
 			v.Incomplete = true
 		}
+		// The walk goes on to the sources of ref, unless it has grown too long. Known sources are then left out.
 		if !stopsHere && len(todo) < 2*own+maxInherited {
 			expand(ref)
 		} else if !stopsHere && hasKnownSources(ref) {
@@ -106,8 +112,9 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 	return v
 }
 
-// MayCiteRemoved tells whether a ref that the board no longer has is known to have existed: something cites it, as a
-// triggered item cites its cause, or it may be an input of the item under which the command runs.
+// MayCiteRemoved tells whether a command may cite a ref that the board no longer has. It may if something cites the ref already,
+// as a triggered item cites its cause. It also may if the ref can have been an input of item, the item whose job sent the
+// command.
 func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	if !x.AtLevel(Level5) || ref.Number == 0 {
 		return false
@@ -115,6 +122,7 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	for source := range lineage.Sources(x.Lease(item)) {
 		p, _ := ParsePattern(source.Name)
 		isOfSource := ref.Kind == RefKey && p.Match(ref.Key)
+		// The key is gone, but this version can have existed, because removing a key raises versionFloor past the key's versions.
 		if isOfSource && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
 			return true
 		}
@@ -122,9 +130,10 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	return x.b.isCited(ref.String())
 }
 
-// handOverInvalidations runs when the result of an item is removed. Some results rest on it only through a pattern, and would lose
-// their flags. So they take over the invalidated records that it rests on. Of later invalidations they can only say
-// that their validity is not known.
+// handOverInvalidations runs when the result of the item l is removed. The Ancestry of a later result may list only the pattern
+// entry, which matches l, and not l's result itself. That later result would now lose its flag. So its Ancestry gets one of the
+// invalidated records that l's result rests on. Later invalidations can no longer reach it, so readers then say that its validity
+// is not known.
 func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	if l.ResultRef == "" || markTable.on(x.b).len() == 0 || !x.b.lineage.ancestry.byPattern.has(entry) {
 		return
@@ -139,6 +148,7 @@ func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	}
 	eachPair(&x.b.lineage.ancestry.byPattern.pairs, entry+"\x00", func(_, ref string) bool {
 		v, _ := lookup(x, ancestryTable, ref)
+		// This concerns only results that were made after l was done, and that list no invalidated record yet.
 		if len(invalid) > 0 && v.Rev > lineage.StatusRev(l) && !slices.ContainsFunc(v.Refs, func(ref string) bool { return x.Invalidation(ref) != nil }) {
 			x.s.budget.Spend(budget.Change + 4*budget.Read*len(v.Refs))
 			v = proto.CloneOf(v)

@@ -10,15 +10,15 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file searches for a feeder that a follower must wait for: an unfinished item whose completion makes triggers post an
-// item that the follower comes after (see lineage_feeders.go). The search passes over a feeder that is stuck, because it
-// waits for something that will not come by itself.
+// A follower is an item that comes after a pattern. A feeder is an unfinished item whose completion makes triggers post an item
+// of that pattern (see lineage_feeders.go). This file searches for a feeder that a follower must wait for. The search passes over
+// a feeder that is stuck, which means that it waits for something that will not come by itself.
 
-// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the follower waits for that feeder, and
-// reads report the follower as stuck if it waits in vain.
+// maxStuckWork bounds the work of finding out whether a blocked feeder is stuck. Beyond that bound, the follower waits for the
+// feeder. If the feeder is stuck after all, reads report the follower as stuck.
 const maxStuckWork = budget.PerEntry / 2
 
-// aboveAllKeys ends the range of a prefix.
+// aboveAllKeys sorts after every key, so a prefix plus aboveAllKeys sorts after all keys with that prefix.
 const aboveAllKeys = "\x7f"
 
 // feederSearch is the part of a search that one commit does. It walks the keys in descending order, because workers mostly
@@ -36,14 +36,18 @@ type feederSearch struct {
 
 // obstacle is an item or a pattern that a feeder waits for.
 type obstacle struct {
-	name      string
-	viaFeeder bool // the way here leads through another follower's feeder; that follower stops waiting by itself if this is stuck, so only a cycle counts
+	name string
+	// viaFeeder says that the search came here through the feeder of another follower. That follower stops waiting by itself if
+	// its feeder is stuck. So such an obstacle counts only if it leads back to the follower of this search, in a cycle.
+	viaFeeder bool
 }
 
-// advanceFeeder must be the only work of its Txn, because it reads committed statuses.
+// advanceFeeder continues the search that the follow-up f stands for. A follow-up is stored work for later commits. This must be
+// the only work of its Txn, because it reads committed statuses.
 func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	follower := x.Lease(f.Key)
 	if len(activeAfter(follower)) == 0 {
+		// f.Key is not a pending follower. With Recheck set, f only asks for all followers to search again (see setFeeder).
 		if x.endFollowUp(f); f.Recheck {
 			x.RecheckFeeders()
 		}
@@ -53,6 +57,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	s := feederSearch{x: x, follower: follower, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
 	x.s.budget.Spend(changePrice(follower) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
 	var found, next string
+	// Items that a trigger has yet to post count as a feeder too. The pattern of their keys stands for them.
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
 		if postsIntoAny(prefix, fed) || postsIntoAny(prefix, s.patterns) {
 			found = prefix + "*"
@@ -60,6 +65,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	})
 	pass, from := f.Pass, f.From
 	if found == "" && pass == 0 {
+		// If pass 0 ends without a feeder, pass 1 follows, unless the follower has to wait in any case.
 		if found, next = s.scan(cmp.Or(from, follower.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
 			pass, from, s.passedOver = 1, aboveAllKeys, 0
 		}
@@ -88,14 +94,15 @@ func (x *Txn) setFeeder(follower *boardpb.Lease, feeder string, hasNone bool, pa
 	}
 	follower = CloneLease(follower)
 	lineage.Change(follower, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
-	// Without a first match, the feeder decides whether the follower is stuck, and with it whatever waits for the follower.
+	// A follower whose pattern has had no item yet is stuck unless it has a feeder. So when it gains or loses its feeder, the
+	// feeders that wait for it may become stuck or free, and all followers must search again.
 	if x.PutLease(follower); follower.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(follower) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
 	}
 }
 
-// waitsAnyway tells that a follower cannot be claimed for other reasons, so that the search of all keys can be put off.
-// That is not so if it lacks a first match, because it would count as stuck meanwhile.
+// waitsAnyway tells whether the follower cannot be claimed for other reasons, so that the search of all keys can be put off. It
+// is false if a pattern of the follower has had no item yet, because without a feeder the follower would count as stuck.
 func (s *feederSearch) waitsAnyway() bool {
 	alone := CloneLease(s.follower)
 	alone.Lineage = nil
@@ -122,7 +129,8 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			if !strings.HasPrefix(key, ranges[i]) {
 				return false
 			}
-			// What the search has learned about stuck items is lost with this commit, so it makes use of that before it stops.
+			// The cache s.inVain is lost when this commit ends. So even with the budget spent, the scan goes on until it has seen
+			// enough keys to be worth the work that filled the cache.
 			if s.scanned > s.stuckWork/budget.Read && s.x.s.budget.Spent() {
 				next = key
 				return false
@@ -130,7 +138,9 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			s.scanned++
 			s.x.s.budget.Spend(budget.Key * len(s.patterns))
 			if workBefore := s.stuckWork; s.mustAwait(key, r.newest().now) {
-				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork { // the next commit judges this feeder again, with all of maxStuckWork
+				// If the check for being stuck ran out of work, of which earlier feeders had used a part, the answer is in doubt.
+				// The next commit then judges this feeder again, with all of maxStuckWork.
+				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork {
 					found, next = "", key
 				}
 			}
@@ -148,6 +158,7 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 		return false
 	}
 	s.x.s.budget.Spend(2 * budget.Read)
+	// A peer comes after the same pattern as the follower, and matches that pattern itself. The follower does not wait for peers.
 	l, isPeer := stored.lease(), false
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
@@ -171,6 +182,7 @@ func (s *feederSearch) waitsInVain(o obstacle) (inVain bool) {
 	if known, seen := s.inVain[o]; seen || s.stuckWork > maxStuckWork {
 		return known
 	}
+	// This provisional answer ends the recursion if the search meets o again.
 	s.inVain[o] = false
 	if strings.Contains(o.name, "*") {
 		inVain = s.patternInVain(o)
@@ -206,6 +218,8 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 		return l.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED && !o.viaFeeder
 	}
 	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
+	// The item is blocked. It waits in vain if its job waits for the follower, if one of its patterns has no item and none is to
+	// come, or if one of its sources or its own feeder waits in vain.
 	inVain = l.Wait != "" && s.x.Awaited(l.Key, l.Wait, s.follower.Key) != nil
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {

@@ -10,10 +10,11 @@ import (
 
 // A follower is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
 //
-// A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly
-// or through others. A follower waits for the feeders that existed when it was posted and that can run, and for the items
-// that triggers owe. Counts cannot tell which feeders can run. So a follower names one of them, and a follow-up looks for
-// the next when that one ends, or when somebody changes what can run.
+// A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly or through
+// other items. A follower waits for the feeders that existed when it was posted and that can run. It also waits for the items
+// that triggers "owe": those whose event has happened, but which are not posted yet. A count of feeders could not tell which of
+// them can run. So a follower records one feeder. When that feeder ends, or somebody changes what can run, a follow-up (stored
+// work for later commits) looks for the next.
 
 const onDone = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
 
@@ -32,7 +33,8 @@ func postsIntoAny(prefix string, patterns []Pattern) bool {
 	return slices.ContainsFunc(patterns, func(p Pattern) bool { return postsInto(prefix, p) })
 }
 
-// feederPatterns lists the patterns of the feeders of some patterns. It overwrites the list of triggers.
+// feederPatterns lists the patterns whose items feed the patterns in fed, directly or indirectly. It overwrites the slice
+// triggers.
 func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
 	all := slices.Clone(fed)
 	for i := 0; i < len(all); i++ {
@@ -48,15 +50,15 @@ func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
 	return all[len(fed):]
 }
 
-// FeederPatterns lists the patterns of the feeders of some patterns.
+// FeederPatterns lists the patterns whose items feed the patterns in fed, directly or indirectly.
 func (b *Board) FeederPatterns(fed ...Pattern) []Pattern {
 	return feederPatterns(slices.Collect(b.Triggers), slices.DeleteFunc(slices.Clone(fed), Pattern.Literal))
 }
 
-// OwedItems is how many items of some patterns triggers have yet to post. A trigger that is still going through what
-// was there before it counts as one.
+// OwedItems is how many items of some patterns triggers have yet to post. A trigger that is still catching up on records from
+// before it was added counts as owing one item.
 func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
-	patterns = slices.DeleteFunc(slices.Clone(patterns), Pattern.Literal) // a key names an item that exists
+	patterns = slices.DeleteFunc(slices.Clone(patterns), Pattern.Literal) // a plain key refers to an existing item, so none is owed
 	eachOwed(treesOf(b).owed, slices.Collect(b.Triggers), func(prefix string, items uint64) {
 		if postsIntoAny(prefix, patterns) {
 			n += items
@@ -103,11 +105,14 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	}
 	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
 	waits := func(l *boardpb.Lease) bool { return l.Status() == blocked || isHeld(l) }
+	// The search of all keys is put off while a follower is blocked or held. It is due now, unless one has already found no
+	// feeder.
 	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
 	mustSeek := edited || searchIsDue || cameBack(old, l)
 	if len(activeAfter(l)) > 0 && mustSeek && x.IsFed(l) {
 		x.seekFeeder(l.Key)
 	}
+	// The rest is about other followers: this change may let a stuck feeder run, or may stop one that could run.
 	hasEnded, lostHolder := old.Pending() && !l.Pending(), isHeld(old) && !isHeld(l)
 	stopped := hasEnded || lostHolder
 	existed := x.b.packedLease(l.Key) != nil
@@ -123,7 +128,7 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	}
 }
 
-// mayStopFeeder tells whether a change of an item may end a feeder that a follower has named, or keep it from running.
+// mayStopFeeder tells whether a change of an item may end a feeder that a follower has recorded, or keep it from running.
 // edited says that the item's needs or after have changed, and stopped that it has ended or lost its holder.
 func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
 	switch {
@@ -138,7 +143,7 @@ func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
 	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || blocksDependents || x.b.lineage.feeders.has(l.Key)
 }
 
-// IsFed tells whether an item, which may be nil, comes after the items of a trigger that it may have to wait for.
+// IsFed tells whether l, which may be nil, comes after a pattern that a trigger may still post items into.
 func (x *Txn) IsFed(l *boardpb.Lease) bool {
 	if len(l.GetAfter()) == 0 || !x.AtLevel(Level5) {
 		return false
@@ -147,7 +152,7 @@ func (x *Txn) IsFed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) })
 }
 
-// isFollowed tells whether a pending follower came after an item before this Txn.
+// isFollowed tells whether l has a pending follower, not counting followers that this Txn has posted.
 func (x *Txn) isFollowed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.groupsMatching(l.Key), func(g *afterGroup) bool { return g.followers > 0 && Covers(g.pattern, l) })
 }
@@ -157,7 +162,7 @@ func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
 	switch {
 	case l == nil:
 		return false
-	case l.Dependents > 0, len(x.TriggersOn(onDone, l.Key)) > 0: // a feeder may need it, or it may be one
+	case l.Dependents > 0, len(x.TriggersOn(onDone, l.Key)) > 0: // a feeder may need l, or l may be a feeder
 		return true
 	}
 	waitsForOthers := len(l.Needs)+len(l.After) > 0
@@ -170,6 +175,7 @@ func (x *Txn) RecheckFeeders(prefixes ...string) {
 	if !x.AtLevel(Level5) || x.b.after.followed == 0 {
 		return
 	}
+	// Only the first call in a Txn also covers the triggers that were there before.
 	if !x.rechecked {
 		x.rechecked, prefixes = true, append(prefixes, x.awaitedPrefixes()...)
 	}
@@ -181,6 +187,8 @@ func (x *Txn) RecheckFeeders(prefixes ...string) {
 			}
 		}
 		x.s.budget.Spend(budget.Key * len(prefix))
+		// A pattern that matches the trigger's keys either has its first star within the prefix or right behind it, or goes on
+		// with a digit.
 		for n := range len(prefix) + 1 {
 			x.b.followers.headsUnder(prefix[:n]+"*", recheck)
 		}
@@ -190,7 +198,8 @@ func (x *Txn) RecheckFeeders(prefixes ...string) {
 	}
 }
 
-// recheckOwed runs when a firing is staged.
+// recheckOwed runs when a firing is staged, which is the record of an event for which triggers owe items. It makes followers
+// search again if an existing firing has changed, or if a trigger begins to owe items.
 func (x *Txn) recheckOwed(f *boardpb.Firing) {
 	if x.b.lineage.feeders.pairs.Len() > 0 && firingTable.on(x.b).record(keyOfFiring(f)) != nil {
 		x.RecheckFeeders()
@@ -199,7 +208,9 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 		if x.AtLevel(Level5) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
 			x.newlyOwed = append(x.newlyOwed, t.Post)
 			x.RecheckFeeders(t.Post)
-			for _, ch := range leaseTable.staged(x).list { // the index lacks the followers that this Txn has posted
+			// RecheckFeeders uses an index that lacks the followers which this Txn has posted. They are handled here, once for
+			// each Txn.
+			for _, ch := range leaseTable.staged(x).list {
 				if x.s.budget.Spend(budget.Key); len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
 					x.seekFeeder(ch.key)
 				}
@@ -213,5 +224,6 @@ func (x *Txn) seekFeeder(follower string) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: follower})
 }
 
-// SeeksFeeder tells that a follower may seem ready although it has to wait.
+// SeeksFeeder tells whether the search for a feeder is still going on. Until it ends, the follower may seem ready although it has
+// to wait.
 func (x *Txn) SeeksFeeder(follower string) bool { return x.followUp(feederLeft, follower) != nil }

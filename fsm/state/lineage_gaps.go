@@ -9,10 +9,11 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// An item may run although some of its inputs are missing: they were removed, or are parked, or are outdated because
-// they were made from a result that was sent back. These are its gaps. Each grant records them, so that the worker is told.
-// A grant also records the first source whose result has a warning. That gives the item's own result a warning, which so
-// passes down a chain of items. The next grant looks at the sources afresh.
+// An item's sources are the items that it needs, comes after, or was triggered by. An item may run although some of their results
+// are missing: a source was removed, or is parked, or is outdated because it was made from a result that a retry has sent back.
+// These are the item's gaps. Each grant of the item records them, so that the worker is told. A grant also records the first
+// source whose result has a warning, which is called a doubtful source. The item's own result then gets a warning too, so a
+// warning passes down a chain of items. The next grant looks at the sources afresh.
 
 // noteGaps stores in an item that is being granted what its input lacks.
 func (x *Txn) noteGaps(l *boardpb.Lease) {
@@ -25,14 +26,18 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
+		// gapsOf does not count feeders (see lineage_feeders.go), so the old count is kept. OutdatedRev is the rev at which the
+		// item was marked as outdated. It stays only if the item's trigger fired for an outdated result. Any other mark dates
+		// from this grant.
 		if gaps.Feeders = v.Gaps.Feeders; !lineage.CauseIsOutdated(v) {
-			v.OutdatedRev = 0 // the item is outdated from this grant on, and not from a later rev
+			v.OutdatedRev = 0
 		}
 		v.Gaps = gaps
 	})
 }
 
-// withLateGaps returns an item that also counts the inputs which were removed while it ran, and tells whether there are any.
+// withLateGaps tells whether more inputs of an item were removed while it ran. If so, it returns a copy of the item that counts
+// them under PerhapsGone. Otherwise it returns l.
 func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 	then, now := l.Lineage.GetGaps(), x.gapsOf(l)
 	if more = now.Gone+now.PerhapsGone > then.GetGone()+then.GetPerhapsGone(); more {
@@ -42,7 +47,7 @@ func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 	return l, more
 }
 
-// gapsOf works out the gaps of an item from its sources as they are now. It also notes the needs for DescribeNeeds.
+// gapsOf works out the gaps of an item from its sources as they are now. It also caches the item's needs in x, for DescribeNeeds.
 func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	gaps := &boardpb.InputGaps{}
 	x.needsOf, x.needs = l, slices.Grow([]*boardpb.Need(nil), len(l.Needs))
@@ -66,6 +71,7 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			doubtful = lineage.HasDoubtfulResult(item)
 			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 			isGap := gone || parked
+			// Each gap counts once. One that a pattern matches is counted with that pattern, below.
 			if !isGap || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
 				break
 			}
@@ -87,7 +93,7 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	}
 	for i, p := range patterns {
 		gone, perhaps := x.goneFor(l, p.text)
-		if slices.ContainsFunc(patterns[:i], p.Overlaps) { // they may have counted the same items
+		if slices.ContainsFunc(patterns[:i], p.Overlaps) { // an earlier pattern may have counted the same items
 			gone, perhaps = 0, perhaps+gone
 		}
 		gaps.Gone, gaps.PerhapsGone = gaps.Gone+gone, gaps.PerhapsGone+perhaps
@@ -100,7 +106,8 @@ func describeNeed(key string, item *boardpb.Lease) *boardpb.Need {
 	return &boardpb.Need{Key: key, ResultRef: item.GetResultRef(), Purged: item == nil}
 }
 
-// DescribeNeeds lists the needs of an item, which may be nil, for its grant. A new grant has just read them for its gaps.
+// DescribeNeeds lists the needs of an item, which may be nil, for its grant. For a new grant it returns the list that gapsOf has
+// cached.
 func (x *Txn) DescribeNeeds(l *boardpb.Lease) (needs []*boardpb.Need) {
 	if l != nil && l == x.needsOf {
 		x.needsOf = nil
@@ -112,7 +119,7 @@ func (x *Txn) DescribeNeeds(l *boardpb.Lease) (needs []*boardpb.Need) {
 	return needs
 }
 
-// widestPatterns are the patterns of after that no other one covers.
+// widestPatterns returns the patterns in an item's After list, without those that another pattern in the list covers.
 func widestPatterns(after []string) (patterns []Pattern) {
 	Patterns(after, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)

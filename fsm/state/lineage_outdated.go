@@ -13,12 +13,16 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. An
-// item that has used a result is called its user here. The marks are stored, so they outlast the removal of the items in
-// between. A later attempt inherits the mark of its input in gapsOf.
+// To send a result back is to retry its done item. Everything that was made from that result, directly or through other items, is
+// then marked as outdated. An item that has used a result is called its user here. The marks are stored, so they outlast the
+// removal of the items in between. If a later attempt uses a marked result, gapsOf marks that attempt too. Follow-ups, which are
+// stored work for later commits, set the marks. A firing is the record of an event for which triggers still owe items, and it
+// gets a mark as those items would.
 
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease) {
+	// head is l's key, or a pattern that matches it. Made records the attempt that made the result. If a follow-up for head
+	// exists already, it begins again only for an earlier result, which more items may have used.
 	begin := func(head string) {
 		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || endedEarlier(l, made) {
 			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
@@ -39,8 +43,8 @@ func endedEarlier(l *boardpb.Lease, other *boardpb.Previous) bool {
 	return l.EndedWallMs < other.EndedWallMs || l.EndedWallMs == other.EndedWallMs && l.EndedTMs < other.EndedTMs
 }
 
-// outdateVersion leaves a follow-up that marks the users of one version. Its key begins with the rev, so that older
-// versions go first. Each version is then visited once, however many ways lead to it.
+// outdateVersion leaves a follow-up that marks the users of one version. The follow-up's key has the rev before the ref, so that
+// older versions go first. Each version is then visited once, however many ways lead to it.
 func (x *Txn) outdateVersion(ref string, rev uint64) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)})
 }
@@ -62,8 +66,8 @@ func (x *Txn) firingsFor(l *boardpb.Lease, each func(*boardpb.Firing)) {
 	})
 }
 
-// WithdrawOwed gives up the items that triggers owe for the outdated results of an item, and counts them.
-// goesBack says that its present result is one of those.
+// WithdrawOwed gives up the items that triggers owe for the outdated results of l, and counts them. goesBack says that l's
+// present result is being sent back, so it counts as outdated too. may tells whether the items of a trigger may be given up.
 func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*boardpb.Trigger) bool) (n uint64) {
 	x.firingsFor(l, func(f *boardpb.Firing) {
 		if !goesBack && !lineage.CauseIsOutdated(f.Lineage) {
@@ -85,8 +89,8 @@ func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*bo
 	return n
 }
 
-// handDownCause runs when a done item is removed. The items that it has triggered take over its cause, so that a retry of
-// that cause still finds them.
+// handDownCause runs when the done item l is removed. If a trigger posted l for another item, that item is l's cause. It now
+// becomes the cause of the items that l has triggered, so that a retry of it still finds them.
 func (x *Txn) handDownCause(l *boardpb.Lease) {
 	if l.Lineage.GetCauseItem() == "" || x.Lease(l.Lineage.CauseItem) == nil {
 		return
@@ -116,11 +120,13 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 	})
 }
 
-// advanceOutdated takes one pass for each index of users. A held user that ends meanwhile moves to a later index.
+// advanceOutdated continues a follow-up that marks users. It makes one pass over each index of users. A held user that ends
+// meanwhile is not missed, because it moves to an index whose pass comes later.
 func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)
 	passes, from, taken := x.passesOverUsers(f), f.From, 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
+		// f.Key is a key, a pattern, or a rev and a ref with a space between them. The slice cuts off such a rev.
 		from = x.walkKeys(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
 			if !x.takesAnotherItem(taken) {
 				return false
@@ -130,7 +136,7 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 			passes[pass].visit(key)
 			return true
 		})
-		if x.followUp(outdatedLeft, f.Key) != f { // an earlier result has made it begin again
+		if x.followUp(outdatedLeft, f.Key) != f { // a visit has restarted this follow-up, for an earlier result
 			return
 		}
 		if from != "" {
@@ -163,13 +169,16 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	return passes
 }
 
-// passesOverAncestry lists the passes for the ref of a result. If that version is removed, it also marks its firings,
-// which are few, at once.
+// passesOverAncestry lists the passes for the ref of a result. If that version has been removed, it also marks the version's
+// firings. It does so at once, because they are few.
 func (x *Txn) passesOverAncestry(ref string) []userPass {
 	removed := !x.b.keeps(ref)
 	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
 		key, version := splitRef(strings.TrimPrefix(by, "kv:"))
-		if e := x.HeaderAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() { // an imported board may have a circle
+		// by is a result that was made from ref. If by has been removed, its own users are marked in turn. The revs must rise on
+		// the way, because an imported board may have a cycle. Otherwise, if ref has been removed and by is still the result of
+		// an unmarked item, that item is marked.
+		if e := x.HeaderAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() {
 			x.outdateVersion(by, x.b.ancestryOf(by).Rev)
 		} else if user := x.Lease(cmp.Or(e.GetForClaim().GetKey(), key)); removed && by == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
 			source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
@@ -185,6 +194,7 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 		}
 		return true
 	})
+	// The second pass marks the items that a trigger posted for ref. Their inputs cite it.
 	return []userPass{results, {&x.b.citing, func(by string) {
 		key, _ := splitRef(strings.TrimPrefix(by, "kv:"))
 		if v := x.Lease(key).GetLineage(); v.GetCauseItem() != "" && !lineage.CauseIsOutdated(v) && x.OriginOf(key).Cause == ref {
@@ -193,7 +203,8 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 	}}}
 }
 
-// lacksOutdatedMark tells whether an item has used the result of the attempt made at its source, and is not marked as outdated yet.
+// lacksOutdatedMark tells whether user has used a result of source, and is not marked as outdated yet. The parameter made is the
+// attempt that produced this result.
 func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
@@ -205,7 +216,8 @@ func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made
 	return beganAfterResult && (source.IsPattern() || x.itemOf(user, source) != nil)
 }
 
-// markOutdated leaves the item's rev as it is, because retention and steering go by that.
+// markOutdated marks user as outdated by the source named by. It leaves the item's rev as it is, because retention and the
+// commands cancel, retry and edit go by that rev.
 func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
 	x.s.budget.Spend(2 * changePrice(user))
 	user = CloneLease(user)

@@ -5,10 +5,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file encodes and decodes the lineage of an item, for its digest and its stored form, and gives its price in the
-// memory budget. Two flags of the item's earlier attempts are encoded with it.
+// The lineage of an item says which items it comes from (see lineage.go). This file encodes and decodes it, for the item's digest
+// and stored form, and gives its price in the memory budget. Two flags of the item's earlier attempts, Stopped and BlamesItem,
+// are encoded with it.
 
-const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13 // see attemptInputTag
+// These tags mark optional fields in the encoding of a lease. attemptInputTag explains how fields of nested messages get theirs.
+const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13
 
 const doubtfulSourceTag = 6 // the number of the field in InputGaps; see attemptInputTag
 
@@ -42,6 +44,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
+	// Each flag is stored as its tag and the attempt's index plus 1. r.has consumes the tag if it comes next.
 	for stopped := r.has(stoppedAttemptTag); stopped || r.has(blamingAttemptTag); stopped = r.has(stoppedAttemptTag) {
 		switch i := r.u64() - 1; {
 		case i >= uint64(len(l.Previous)):

@@ -15,20 +15,20 @@ import (
 // general counts of removed items cannot tell that, so each such pattern has a record with counts of its own.
 //
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
-// pending follower of the pattern is completed. A follower is told only of its own run and of later ones.
+// pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones.
 
 var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
 
 const (
 	maxRuns       = 16
-	maxUnusedRuns = 64 // records whose followers have all gone; they stay for the next follower with the same pattern
+	maxUnusedRuns = 64 // how many records without a follower stay, for the next follower with the same pattern
 	runMemory     = 96
 )
 
 type runIndex struct {
 	patterns  patternMap[Pattern]
-	followers followerCounts // the items that have each pattern in their after
-	unused    stringSet      // by rev and pattern
+	followers followerCounts // for each pattern, how many items have it in their After
+	unused    stringSet      // the records without a follower, by rev and pattern
 	memory    int
 }
 
@@ -58,7 +58,7 @@ func (b *board) followRuns(old, v *boardpb.PatternRuns) {
 	index.memory += runMemory * (len(v.GetRuns()) - len(old.GetRuns()))
 	switch {
 	case old == nil && v != nil:
-		if p, why := ParsePattern(v.Pattern); why == "" { // a forged file is refused later
+		if p, why := ParsePattern(v.Pattern); why == "" { // a bad pattern comes only from a forged file, which is refused later
 			index.patterns.add(p, p)
 			b.followUnusedRuns(v)
 		}
@@ -114,7 +114,7 @@ func (x *Txn) runs(entry string) *boardpb.PatternRuns {
 		switch keys := groupPattern(g); {
 		case p.Covers(keys):
 			first.Gone += g.Count - g.Unfinished
-		case g.DoneWallMs != 0 && p.Overlaps(keys): // otherwise the runs of these items are over
+		case g.DoneWallMs != 0 && p.Overlaps(keys): // DoneWallMs is 0 once the run of these items is over
 			first.PerhapsGone += g.Count - g.Unfinished
 		}
 	}
@@ -144,7 +144,8 @@ func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	return i
 }
 
-// joinRuns runs when a follower is posted, edited or retried. It makes retention spare the items of the follower's run.
+// joinRuns is called when a follower is posted, edited or retried. It lowers SparesAfterRev to the start of the follower's run.
+// Retention may keep the items that were done after that rev, for the follower's sake (see lineage_spared.go).
 func (x *Txn) joinRuns(follower *boardpb.Lease) {
 	Patterns(follower.After, func(entry string, _ uint32) {
 		v := x.editRuns(entry)
@@ -176,7 +177,7 @@ func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 	}
 }
 
-// beginRuns runs when an item is completed. It notes that the newest run of each of its patterns has begun.
+// beginRuns is called when an item is completed. For each pattern that covers the item, it marks the newest run as begun.
 func (x *Txn) beginRuns(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		if last := len(x.runs(entry).Runs) - 1; !x.runs(entry).Runs[last].Begun {
@@ -185,18 +186,21 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 	})
 }
 
-// endRuns runs when a held follower is completed, and ends the run of each pattern that has no other pending follower. The items
-// that were done by the follower's grant belong to the run that ends.
+// endRuns is called when a held follower is completed. It ends the run of each pattern that has no other pending follower. The
+// items that were already done when the follower was granted belong to the run that ends.
 func (x *Txn) endRuns(follower *boardpb.Lease) {
 	Patterns(follower.After, func(entry string, _ uint32) {
 		if x.FollowerCount(entry) > 1 { // parked followers do not count here, or a forgotten one would merge all later runs
 			return
 		}
 		v := x.editRuns(entry)
+		// Retention need no longer keep those items. If no item was done in the newest run, that run serves as the next one.
 		if v.SparesAfterRev = lineage.StatusRev(follower); !v.Runs[len(v.Runs)-1].Begun {
 			return
 		}
 		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(follower)})
+		// The two oldest runs are merged. A follower of the merged run may or may not have missed the items of the older one, so
+		// those count as perhaps gone.
 		if len(v.Runs) > maxRuns {
 			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
 			v.Runs = slices.Delete(v.Runs, 1, 2)
@@ -206,7 +210,7 @@ func (x *Txn) endRuns(follower *boardpb.Lease) {
 
 // countGone counts an item whose record or result is being removed. l may be nil.
 func (x *Txn) countGone(l *boardpb.Lease) {
-	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // that was counted already
+	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // a lost result was counted when it was lost
 		return
 	}
 	x.eachRunsOf(l, func(entry string) {
@@ -216,7 +220,8 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	})
 }
 
-// patternRuns copies the records into a fork, without the runs that began after its rev. No fork reaches back before a removal.
+// patternRuns copies the records into a fork, without the runs that began after the fork's rev. The counts need no correction,
+// because a board cannot be forked at a rev before a removal.
 func (f *forking) patternRuns() {
 	runsTable.walk(f.then, func(v *boardpb.PatternRuns) bool {
 		v = proto.CloneOf(v)

@@ -10,17 +10,19 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A follower, which is an item that comes after others, gets the files of their results. So retention spares those items until
-// the follower is done or cancelled. But a user who sets keep_done relies on the room, so they go all the same before any
-// limit comes near.
+// Retention removes done items by itself, as the setting keep_done asks. But a follower, which is an item that comes after
+// others, gets the files of their results. So retention "spares" those items: it keeps them until the follower is done or
+// cancelled. A user who sets keep_done relies on the room that it frees, so spared items are removed all the same when the board
+// gets near a limit. In this file, an entry is a key or a pattern in a follower's After list.
 
-// Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. A follower that runs
-// has been told which files it gets, so the percentage is then higher: its own claim and log must not push out more.
+// Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. The percentage is higher
+// while a follower runs. That follower has been told which files it gets, and the room that its own claim and log take must not
+// cause more of them to be removed.
 const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
 	byEntry  links     // by entry of after, then by rev and key
-	unwanted stringSet // the entries whose oldest item no follower waits for
+	unwanted stringSet // the entries where no follower waits for the oldest spared item
 }
 
 func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
@@ -51,7 +53,7 @@ func (b *board) eachUnwanted(entry string, each func(key string) bool) {
 	}
 }
 
-// wants tells whether a pending or parked follower with an entry in its after waits for an item that was done at a rev.
+// wants tells whether a pending or parked follower of entry waits for the items that became done at rev.
 func (b *board) wants(entry string, rev uint64) bool {
 	return rev > b.runsOf(entry).GetSparesAfterRev() && (b.followers.has(entry) || b.lineage.parked[entry] > 0)
 }
@@ -64,9 +66,10 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 	if !isDone(l) || len(x.HeaderAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
 		return false
 	}
+	// entries collects the keys and patterns under which a follower may wait for l.
 	entries := []string{l.Key}
 	x.eachRunsOf(l, func(entry string) { entries = append(entries, entry) })
-	for _, g := range x.groupsMatching(l.Key) { // a follower from feature level 4 has no runs yet
+	for _, g := range x.groupsMatching(l.Key) { // eachRunsOf misses followers that were posted at feature level 4
 		if Covers(g.pattern, l) {
 			entries = append(entries, g.pattern.text)
 		}
@@ -87,7 +90,7 @@ func (x *Txn) spareFor(l *boardpb.Lease, entry string) {
 	x.PutLease(l)
 }
 
-// ReturnSpared gives retention some of the spared items back that no follower waits for any more.
+// ReturnSpared stops sparing some of the items that no follower waits for any more, so that retention can remove them.
 func (x *Txn) ReturnSpared() {
 	left := ExpiredPerStep
 	x.b.lineage.spared.unwanted.Scan(func(entry string) bool {
@@ -102,7 +105,8 @@ func (x *Txn) ReturnSpared() {
 	})
 }
 
-// isCrowded tells whether a board is too near a limit to spare the items of an entry, if an upload adds so many bytes of files.
+// isCrowded tells whether a board is too near a limit to spare the items of an entry. upload is the size in bytes of a file that
+// is about to be added, or 0.
 func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	percent := uint64(sparedPercent)
 	if b.lineage.held[entry] > 0 {
@@ -111,9 +115,10 @@ func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	near := func(used, limit uint64) bool { return 100*used >= percent*limit }
 	fileLimit := cmp.Or(b.settings.GetMaxBoardAttachmentBytes(), boardpb.DefaultBoardAttachmentBytes)
 	if upload > min(fileLimit, cmp.Or(b.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)) {
-		upload = 0 // it is refused in any case
+		upload = 0 // so large an upload is refused in any case, and needs no room
 	}
-	// The bytes that count against the file limit fall only when unused files are next swept, so they cannot tell when enough has gone.
+	// This counts the files that records refer to, and not the stored bytes that count against the file limit. Those fall only
+	// when unused files are next swept, so they cannot tell when enough items have been removed.
 	files := b.referredBytes + s.boards[ClusterBoard].store.arriving.of(b.name) + upload
 	nearBudget := near(s.memory, BudgetOf(s.cluster).Bytes) || s.hasDiskBudget() && near(s.disk, s.diskBudget)
 	return near(b.head.liveBytes, b.maxBytes()) || nearBudget || near(files, fileLimit)
@@ -127,13 +132,15 @@ func (s *State) noteSparedItems(b *board) {
 	}
 }
 
-// CrowdedOut names a spared item that must go now to make room, also for an upload if that is not nil. The key is "" if none must.
+// CrowdedOut returns a spared item that must be removed now to make room. The key is "" if there is none. If upload is not nil,
+// the room must suffice for that upload too.
 func (s *State) CrowdedOut(upload *boardpb.UploadBegin) (board, key string) {
 	if len(s.sparing) == 0 {
 		return "", ""
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.sparing)) {
 		b, size := s.boards[name], uint64(0)
+		// Only a new upload to this board adds bytes. One that has begun is counted already.
 		if _, begun := uploadTable.on(s.boards[ClusterBoard]).get(upload.GetId()); upload.GetBoard() == name && !begun && !upload.Renew {
 			size = upload.Size
 		}

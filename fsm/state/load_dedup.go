@@ -15,10 +15,10 @@ import (
 type sharing struct {
 	seed     maphash.Seed
 	texts    map[string]string
-	values   map[uint64][]byte // these three by hash; a collision only costs a copy
+	values   map[uint64][]byte // values, lists and messages are keyed by hash; a collision only costs a copy
 	lists    map[uint64][]string
 	messages map[uint64]proto.Message
-	attempts map[*boardpb.Previous][]*boardpb.Previous // by the newest of them
+	attempts map[*boardpb.Previous][]*boardpb.Previous // this map and the next two hold lists, by their first element
 	expected map[*boardpb.ExpectedKey][]*boardpb.ExpectedKey
 	inputs   map[*boardpb.PhaseInput][]*boardpb.PhaseInput
 	encoded  []byte
@@ -30,8 +30,8 @@ func newSharing() *sharing {
 		expected: map[*boardpb.ExpectedKey][]*boardpb.ExpectedKey{}, inputs: map[*boardpb.PhaseInput][]*boardpb.PhaseInput{}}
 }
 
-// large removes the duplicates in a large record that nobody else has seen yet. It replaces lists and never writes into
-// one, because they may belong to a live state.
+// large removes the duplicates in a large record that no other code has seen yet. It replaces lists and never writes into one,
+// because a list may belong to a live state.
 func (s *sharing) large(record *large) {
 	if e := record.entry; e != nil {
 		s.text(&e.Key, &e.Author, &e.Loop, &e.Source, &e.Summary, &e.Execution)
@@ -138,11 +138,12 @@ func (s *sharing) list(list []string) []string {
 	return list
 }
 
-// sharedMessage returns the first message that was equal to m. If m is new, it keeps m, or the copy that shareParts makes.
+// sharedMessage returns the first message seen that was equal to m. If m is new, it remembers and returns m, or shareParts(m) if
+// shareParts is not nil. That function makes a copy of m whose parts are shared.
 func sharedMessage[M proto.Message](s *sharing, m M, shareParts func(M) M) M {
 	var err error
 	if s.encoded, err = (proto.MarshalOptions{}).MarshalAppend(s.encoded[:0], m); err != nil {
-		return m // no snapshot can hold it, so there is no second one
+		return m // a message that cannot be encoded is in no snapshot, so it has no duplicate
 	}
 	hash := maphash.Bytes(s.seed, s.encoded)
 	if first, known := s.messages[hash].(M); known && proto.Equal(first, m) {
@@ -155,7 +156,7 @@ func sharedMessage[M proto.Message](s *sharing, m M, shareParts func(M) M) M {
 	return m
 }
 
-// sharedMessages is sharedMessage for a list. lists has the earlier ones, by their first elements.
+// sharedMessages is sharedMessage for a list. The map lists holds the lists seen so far, by their first elements.
 func sharedMessages[M interface {
 	comparable
 	proto.Message

@@ -6,14 +6,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A snapshot spells out the three states of a finished item: ready, held and done. The state keeps one folded record of
-// them (see record_folded.go). A page of the snapshot makes that record straight from its bytes. So the three states are
-// never allocated, and the work is done on the cores that decode pages.
+// A snapshot spells out the three states of a finished item: ready, held and done. In memory, one "folded" record stands for all
+// three (see record_folded.go). This file makes that record straight from the bytes of a snapshot page. So the three states are
+// never allocated, and the work is done on the cores that decode pages. A "text" here is the encoded form of one state.
 
 // foldRoom is the scratch memory that a page reuses for each item.
 type foldRoom struct {
 	states [foldedStates]boardpb.Lease
-	past   [foldedStates - 1]*packed // of largeLeaseBytes each; they never enter a state, so they may change
+	past   [foldedStates - 1]*packed // buffers of largeLeaseBytes each; no board stores them, so they can be overwritten
 }
 
 // beginsWithItem tells whether the first three texts have one key, and a fourth has another.
@@ -34,7 +34,9 @@ func (p *Page) foldFirst(texts [][]byte) *packed {
 		return nil
 	}
 	sum := e.lease(p.board, done)
-	for i, text := range texts[:len(room.past)] { // fold checks them: it must get the same bytes from the done state
+	// The two earlier states are not validated here. fold does that: it rebuilds them from the done state, and must get the same
+	// bytes.
+	for i, text := range texts[:len(room.past)] {
 		if len(text) == 0 || len(text) > largeLeaseBytes {
 			return nil
 		}
@@ -62,7 +64,8 @@ func (l *Loader) loadFolded(p *packed) {
 		l.account(l.s.loadLease(l.last, key, []*packed{p}, &l.peek))
 		return
 	}
-	rec := unfold(p, l.last.name) // the lease may have states before these three
+	// The lease has other states before these three, so the record is unfolded and its states are loaded one by one.
+	rec := unfold(p, l.last.name)
 	for _, state := range append(rec.past.versions, rec.now) {
 		l.gather(kindLease, state)
 	}

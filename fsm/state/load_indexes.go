@@ -1,14 +1,15 @@
 package state
 
-// A recount derives a board's indexes from its records. It collects what belongs into each large order, sorts it, and
-// builds the order from its beginning to its end. That needs nothing else of the board, so it can run on another core.
+// A recount derives a board's indexes from its records (see load_recount.go). For each large sorted index, called an order, it
+// collects the elements, sorts them, and builds the order from its beginning to its end. Sorting and building need nothing else
+// of the board, so they can run on another core.
 
 // asideFrom is how many records are worth a goroutine.
 const asideFrom = 4096
 
-// aside starts work on so many records in another goroutine, and returns a function that waits for its end. The work may
-// share only stored records with its caller. Within a long operation (see job.go) it runs at once, because only that
-// operation's coroutine can be suspended.
+// aside starts work in another goroutine, and returns a function that waits for its end. The work may share only stored records
+// with its caller. aside calls work directly if the number of records is small. It also does so within a long operation (m.until
+// != 0; see job.go), because such an operation must pause between steps, and only its own coroutine can be suspended.
 func (m *meter) aside(records int, work func(*meter)) (wait func()) {
 	if records < asideFrom || m.until != 0 {
 		work(m)
@@ -21,13 +22,13 @@ func (m *meter) aside(records int, work func(*meter)) (wait func()) {
 	}()
 	return func() {
 		if p := <-ended; p != nil {
-			panic(p) // the caller may turn it into a refusal
+			panic(p) // raised again in this goroutine, where a caller may recover and refuse the input
 		}
 		m.spent += own.spent
 	}
 }
 
-// currentItems collects what the keys of a board hold now.
+// currentItems collects what the keys of a board hold now. An item here is a current version of a key, not an item of a queue.
 type currentItems struct {
 	keys  []keyItems
 	count int
@@ -95,7 +96,7 @@ func (l *replacedList) order(m *meter) (sorted replacedOrder) {
 	}
 	for _, place := range byRev(places, m) {
 		m.spend(1)
-		sorted.Set(*l.at(place.value)) // it finds the place of one that is not the last of its rev
+		sorted.Set(*l.at(place.value)) // places is sorted only by rev; Set finds the place within a rev
 	}
 	return sorted
 }
@@ -108,7 +109,7 @@ type atRev[V any] struct {
 
 // byRev sorts values by their revs, with a stable radix sort. It overwrites the slice.
 func byRev[V any](all []atRev[V], m *meter) []atRev[V] {
-	const bits = 11     // in one pass
+	const bits = 11     // how many bits of a rev each pass sorts by
 	differ := uint64(0) // the bits that are not the same in all revs
 	for i := range all {
 		m.spendLittle(i)

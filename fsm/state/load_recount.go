@@ -7,6 +7,7 @@ import (
 // recount derives all counts, queues and indexes of a board from its records. It is linear in the size of the board, so it
 // runs only on rare occasions, such as a restore or an operator's change of the namespaces.
 func (b *board) recount() {
+	// One bit for each table: all tables count as changed.
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space, b.claimedLast = "", nil, nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
@@ -42,6 +43,8 @@ func (b *board) recount() {
 		}
 		return true
 	})
+	// old collects the replaced versions and lease states that a full board may give up. named collects the replaced versions
+	// that an item still refers to. aside may sort a large list in another goroutine, and returns a function that waits for it.
 	var old, named replacedList
 	current := b.recountKeys(&old, &named)
 	var items order
@@ -76,6 +79,7 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 			b.count(key, func(c *boardpb.NamespaceCounts) { c.Entries++ })
 			current.add(space, key, currentOf(space, k))
 		}
+		// Appended versions do not replace each other, so such a key has no replaced versions.
 		if k.HasAppended() || !b.setLike(key) {
 			return true
 		}
@@ -107,7 +111,9 @@ func (b *board) recountLeases(old *replacedList) {
 	var peek leasePeek
 	b.surplus, b.leasesExempt, b.unindexed = 0, 0, 0
 	b.leaseTotals, b.loading = leaseTotals{}, loadProgress{}
-	var followers []*packed // their groups count the items by themselves, so they come last
+	// Followers, the pending items that come after others, are indexed last. followAfter counts the items of a new pattern by
+	// itself, so indexItem would count them a second time if it ran later.
+	var followers []*packed
 	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool {
 		rec := r.newest()
 		l := peek.of(rec.now)

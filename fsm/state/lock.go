@@ -6,8 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A lock on a path is a lease under boardpb.LockKey, and its record goes when it ends. So the lease table holds
-// exactly the live locks, in an order in which a directory's contents stand together.
+// A lock on a path is a lease under the key that boardpb.LockKey makes. Its record is removed when the lock ends. So the lease
+// table holds no ended locks, and the locks within one directory are next to each other in it.
 
 // RootLock is the key of the lock that covers every path.
 const RootLock = boardpb.LockPrefix + "."
@@ -83,7 +83,7 @@ func (x *Txn) LocksBelow(key string, each func(*boardpb.Lease) bool) (through bo
 	return through
 }
 
-// LocksBelow calls each for the locks strictly below a key, from a key on. It uses one message for all.
+// LocksBelow calls each for the locks strictly below key, starting at from. It reuses one Lease message for all calls.
 func (b *Board) LocksBelow(key, from string, each func(*boardpb.Lease) bool) {
 	prefix := belowLock(key)
 	b.PeekLeasesAndLocks(max(prefix, from), func(below string, l *boardpb.Lease) bool {
@@ -91,7 +91,7 @@ func (b *Board) LocksBelow(key, from string, each func(*boardpb.Lease) bool) {
 	})
 }
 
-// PathLocks calls each for the locks on paths, from a key on. It uses one message for all.
+// PathLocks calls each for the locks on paths, starting at the key from. It reuses one Lease message for all calls.
 func (b *Board) PathLocks(from string, each func(*boardpb.Lease) bool) {
 	b.PeekLeasesAndLocks(max(boardpb.LockPrefix, from), func(key string, l *boardpb.Lease) bool { return IsPathLock(key) && each(l) })
 }
@@ -102,10 +102,11 @@ func (x *Txn) DropLock(key string) {
 	leaseTable.put(x, key, nil, true)
 }
 
-// LockGeneration is the generation of the locks that this commit grants. Overlapping paths have no common record
-// to count in, so it follows the rev.
+// LockGeneration is the generation of the locks that this commit grants. It must rise from one lock to the next on overlapping
+// paths. Those have no common record that could hold a counter, so the generation is derived from the rev.
 func (x *Txn) LockGeneration() uint64 { return x.liftedGeneration() + x.Rev() }
 
+// followLock adds a lock to the index by owner, loop (the owner's session) and item, or with sign -1 takes it out.
 func (b *board) followLock(l *boardpb.Lease, sign int) {
 	if rest := l.Loop + "\x00" + l.LockFor + "\x00" + l.Key; sign > 0 {
 		b.locks.add(l.Owner, rest)
@@ -116,8 +117,8 @@ func (b *board) followLock(l *boardpb.Lease, sign int) {
 
 func lockKeyIn(rest string) string { return rest[strings.LastIndexByte(rest, 0)+1:] }
 
-// LocksOf calls each for the locks of a name, of one of its loops, or of one item of that loop. Those that this Txn
-// grants do not show.
+// LocksOf calls each for the locks of an owner. nameLoopItem is the owner's name, optionally followed by one of its loops, and
+// then by an item of that loop. Each further part narrows the choice. Locks that this Txn grants do not show.
 func (x *Txn) LocksOf(each func(*boardpb.Lease) bool, nameLoopItem ...string) {
 	if x.b.locks.pairs.Len() == 0 {
 		return

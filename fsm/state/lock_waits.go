@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Requests for locks wait in line, as claims do. A commit notes which of them it may have let through, which is called
-// stirring them. The machine then tries each in a commit of its own, so that a grant is always judged against committed locks.
+// Requests for locks wait in line, as claims do. A commit notes which of these waits may now succeed, which is called stirring
+// them. The state machine then tries each stirred wait in a commit of its own, so that a grant is always judged against committed
+// locks.
 
 // LockWait names a waiting request for locks.
 type LockWait struct {
@@ -17,19 +18,20 @@ type LockWait struct {
 	Number uint64
 }
 
+// followLockWait adds a waiting request to the index of wanted locks, or removes it if the flag "there" is false.
 func (s *State) followLockWait(b *board, w *boardpb.Wait, there bool) {
 	for _, key := range LockKeys(w.Lock.Paths) {
 		if there {
 			b.wanted.locks.add(key, numberKey(w.Number))
 		} else {
 			b.wanted.locks.remove(key, numberKey(w.Number))
-			s.stirLocks(b, key) // those behind it in the line
+			s.stirLocks(b, key) // the requests behind this one in the line may now succeed
 		}
 	}
 }
 
 // lockWaitsAround calls each for the waits that want a key, or a key above or below it, until each answers false.
-// A wait comes once for each such key.
+// A wait that wants several such keys is visited once for each of them.
 func (b *board) lockWaitsAround(key string, each func(wanted string, number uint64) bool) {
 	if b.wanted.locks.pairs.Len() == 0 {
 		return
@@ -56,7 +58,7 @@ func (x *Txn) LockWaitsAround(key string, each func(wanted string, w *boardpb.Wa
 	})
 }
 
-// AnyLockAwaited tells whether a request for locks waited before this Txn.
+// AnyLockAwaited tells whether any request for locks was waiting when this Txn began.
 func (x *Txn) AnyLockAwaited() bool { return x.b.wanted.locks.pairs.Len() > 0 }
 
 func (s *State) stirLocks(b *board, key string) {
@@ -73,11 +75,13 @@ func (s *State) stir(b *board, number uint64) {
 	s.stirred[LockWait{b.name, number}] = true
 }
 
-// lockChanged notes the waits that a committed lock may let through. l is nil if it has ended.
+// lockChanged stirs the waits that may succeed after a committed change of a lock. l is nil if the lock has ended, and old is nil
+// if it is new.
 func (s *State) lockChanged(b *board, key string, old, l *boardpb.Lease) {
 	if l == nil {
 		s.stirLocks(b, key)
-	} else if old == nil { // a loop that holds a lock need not stand in line, so its other requests may go through now
+	} else if old == nil {
+		// A loop (a client's session) that holds a lock need not stand in line, so its other requests may succeed now.
 		for _, number := range b.wanted.loops[l.Loop] {
 			s.stir(b, number)
 		}
@@ -85,7 +89,7 @@ func (s *State) lockChanged(b *board, key string, old, l *boardpb.Lease) {
 }
 
 // TakeStirredLockWaits returns the waits that commits may have let through, in the order of the line, and forgets them.
-// Some may be over, or be of another kind.
+// Some of them may have ended, or may wait for something other than locks.
 func (s *State) TakeStirredLockWaits() []LockWait {
 	if s.stirred == nil {
 		return nil

@@ -7,16 +7,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A loop is a client's session on a board. When it waits for changes with resume, the board remembers for each watched
-// pattern how far the loop was told. That record is a cursor, and the next wait goes on from it.
+// A loop is a client's session on a board. When it waits for changes with the option Resume, the board remembers for each watched
+// pattern up to which rev it has reported changes to the loop. That record is a cursor, and the next wait goes on from it.
 
-// maxCursors bounds the patterns that a loop remembers. A forgotten one counts from the loop's start
-// again, so a change may be told twice but is never skipped.
+// maxCursors bounds the cursors of one loop. A wait for a pattern whose cursor was dropped begins at the loop's start again, so a
+// change may be reported twice but is never skipped.
 const maxCursors = 2 * MaxWatched
 
 // Cursors are the ranges of revs that a wait with resume must look through now, one for each pattern.
 func (x *Txn) Cursors(loop string, o *boardpb.FileWait) (spans []*boardpb.WatchCursor) {
 	for _, pattern := range o.Watch {
+		// A pattern without a type such as kv: is the path or id of a file, and has no cursor.
 		if _, typed, _ := ParseWatched(pattern); !typed {
 			continue
 		}
@@ -41,7 +42,7 @@ func (x *Txn) Cursor(loop, pattern string) *boardpb.WatchCursor {
 	return nil
 }
 
-// PutCursor remembers how far a loop was told.
+// PutCursor stores a cursor of a loop, unless the loop has ended.
 func (x *Txn) PutCursor(loop string, c *boardpb.WatchCursor) {
 	if l := x.Loop(loop); l == nil || l.State == boardpb.LoopState_LOOP_STATE_ENDED {
 		return
@@ -64,7 +65,8 @@ func (x *Txn) openingRev(loop string) uint64 {
 	return log.at(first + uint64(n) - 1).Rev
 }
 
-// ChangesIn is Changes over the spans of a wait with resume.
+// ChangesIn lists the refs of what others have changed within the spans that Cursors returned. all is false if the list is
+// incomplete.
 func (x *Txn) ChangesIn(spans []*boardpb.WatchCursor, o *boardpb.FileWait, loop string) (refs []string, all bool) {
 	all = true
 	for _, span := range spans {
@@ -75,7 +77,8 @@ func (x *Txn) ChangesIn(spans []*boardpb.WatchCursor, o *boardpb.FileWait, loop 
 	return refs[:min(len(refs), ListedFiles)], all && len(refs) <= ListedFiles
 }
 
-// hasRead tells whether the records of readers show that a loop has read the version that an event wrote, or a newer one.
+// hasRead tells whether a loop has already read the version that an event wrote, or a newer one. changed is the ref of that
+// version. The answer comes from the board's records of who has read what.
 func (x *Txn) hasRead(loop string, ev *boardpb.Event, changed string) bool {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_SET, boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_PHASE_WRITE, boardpb.Kind_KIND_MESSAGE:

@@ -10,7 +10,8 @@ import (
 // A loop is a client's session on a board. This file indexes the loops by the name of their principal, so that readers
 // find the latest ones of each name without a walk over all.
 
-// SeenBeforeEndWallMs is the last sign of life of an ended loop. To be closed counts as such a sign, but to expire does not.
+// SeenBeforeEndWallMs is the wall time of the last sign of life of an ended loop. Closing the loop counts as such a sign. For a
+// loop that expired, the last sign is known only in board time, so the length of the silence is subtracted from the end.
 func SeenBeforeEndWallMs(l *boardpb.Loop) int64 {
 	if l.EndedWhy == "closed" {
 		return l.EndedWallMs
@@ -18,7 +19,8 @@ func SeenBeforeEndWallMs(l *boardpb.Loop) int64 {
 	return l.EndedWallMs - (l.EndedTMs - max(l.LastTMs, l.RenewedTMs))
 }
 
-// placeAmongLoops orders the loops of a name: the ended ones as they were last seen, and then those that live.
+// placeAmongLoops is the sort key of a loop among those of its name. Ended loops come first, by the time when they were last
+// seen. Living loops come last.
 func placeAmongLoops(l *boardpb.Loop) uint64 {
 	if l.State != boardpb.LoopState_LOOP_STATE_ENDED {
 		return math.MaxInt64
@@ -26,7 +28,7 @@ func placeAmongLoops(l *boardpb.Loop) uint64 {
 	return uint64(max(0, SeenBeforeEndWallMs(l)))
 }
 
-// nameInIndex is a loop's principal without NULs, because a NUL ends a name in the index. Only an imported board may have one.
+// nameInIndex is a loop's principal without NULs, because a NUL ends a name in the index. Only an imported board can hold such a name.
 func nameInIndex(l *boardpb.Loop) string { return strings.ReplaceAll(l.Principal, "\x00", "\x01") }
 
 // followLoopName updates the index after a change of a loop. The commands and keepalives of a living loop leave it as it is.
@@ -49,6 +51,8 @@ func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
 		return
 	}
 	idAt := len(revKey(0, ""))
+	// The walk goes backwards, so within a name it meets the living loops first. After the first ended loop, it starts again
+	// below that name.
 	for below, more := "\xff", true; more; {
 		more = false
 		treesOf(b).loopsByName.Descend(below, func(pair string) bool {

@@ -2,8 +2,8 @@ package state
 
 import "strings"
 
-// KeptIDs lists the ids of up to limit remembered answers that have a prefix, in order, starting at
-// from. It does not see what this Txn has added.
+// KeptIDs lists the ids of the answers that the board keeps for retries of commands. It returns up to limit ids that begin with
+// prefix, in order, starting at from. It leaves out the answers that this Txn has added or dropped.
 func (x *Txn) KeptIDs(prefix, from string, limit int) (ids []string) {
 	keptTable.on(x.b).index.Ascend(from, func(id string, _ *Record[*packed]) bool {
 		if !strings.HasPrefix(id, prefix) {

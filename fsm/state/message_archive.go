@@ -14,7 +14,7 @@ import (
 //
 // Archiving runs in rounds of one commit each. A round removes most of its messages and reduces the
 // others to stubs without text. Its last message always stays as a stub and lists the removed numbers,
-// so that they still resolve to the digest. That stub is called the round's record.
+// so that a lookup of one still leads to the digest. That stub is called the round's record.
 // A removed message counts for 8 bytes against its board, and a stub for about 330.
 
 // roundOrder is the prefix, in the index board.said, of the records of a desk's rounds.
@@ -23,7 +23,8 @@ func roundOrder(desk string) string { return "a" + desk + "\x00" }
 // removalOrder is the prefix, in the same index, of the records of the rounds that removed a message near this number.
 func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
 
-// ascendNumbers calls each for the numbers in an order, starting at from, until it returns false.
+// ascendNumbers calls each for the message numbers in an order, starting at from, until each returns false. An order is the part
+// of the index said whose keys have one prefix.
 func ascendNumbers(said *stringSet, order string, from uint64, each func(n uint64) bool) {
 	if said == nil {
 		return
@@ -61,7 +62,8 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 	}
 }
 
-// withoutText makes a stub: it keeps only what threads, invalidations and standings need of a message.
+// withoutText makes a stub of a message. It drops the text, and keeps what is needed to show threads, to follow invalidations and
+// to tell whether a message still stands.
 func withoutText(p *boardpb.Posted) *boardpb.Posted {
 	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}})
 	stub.Message.Content, stub.Message.ToItems = "", nil
@@ -74,8 +76,8 @@ func withoutText(p *boardpb.Posted) *boardpb.Posted {
 // removable finds the messages of a round that need no stub.
 func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint64]bool {
 	removable := map[uint64]bool{}
-	// The round's last message in each conversation stays. It shows readers where messages are
-	// missing, and it holds the number of replies so far.
+	// A conversation is a thread, or the desk's main channel (see InChannel). The round's last message in each conversation stays
+	// as a stub. It shows readers where messages are missing, and it holds the number of replies so far.
 	lastReply, lastInChannel := map[uint64]uint64{}, uint64(0)
 	for _, p := range messages {
 		if m := p.Message; m.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT {
@@ -85,6 +87,7 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 			}
 		}
 	}
+	// A message can be removed only if all its replies can, so the newest messages are judged first.
 	for _, p := range slices.Backward(messages[:len(messages)-1]) {
 		m := p.Message
 		free := m.Sequence != lastInChannel && !isEndOf(d, m) && !x.isNeeded(p)
@@ -94,6 +97,7 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 		})
 		removable[m.Sequence] = free
 	}
+	// Under a parent that stays, two replies stay too: the last one, and the first one that answers a question.
 	answered := map[uint64]bool{}
 	for _, p := range messages {
 		m := p.Message
@@ -112,7 +116,8 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 	return removable
 }
 
-// isEndOf tells whether a digest begins or ends at a message. Those two give it its place in a conversation.
+// isEndOf tells whether m is the first or the last message that a digest covers. Those two fix the digest's place in a
+// conversation.
 func isEndOf(d *boardpb.Digest, m *boardpb.Message) bool {
 	return m.Sequence == d.GetFrom() || m.Sequence == d.GetThrough()
 }
@@ -195,7 +200,7 @@ func (b *Board) NeedMessages(desk string, from uint64) {
 	}
 }
 
-// rounds calls each for the records of the rounds that removed messages of a desk from a number on.
+// rounds calls each for the record of every round that removed a message of the desk whose number is from or higher.
 func (b *Board) rounds(desk string, from uint64, each func(record *boardpb.Posted)) {
 	today := b.Today()
 	ascendNumbers(treesOf(b).said, roundOrder(desk), from, func(n uint64) bool {

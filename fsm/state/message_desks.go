@@ -2,12 +2,13 @@ package state
 
 import "strings"
 
-// Desks calls each for the desks, which are the channels of a board, that have messages. It goes in the order of their
-// names, and begins behind the name after.
+// Desks calls each for every desk (a channel of messages) that has a message, in the order of their names. It lists only the
+// names that sort after the argument "after".
 func (b *Board) Desks(after string, each func(desk string) bool) {
 	for found := treesOf(b).said != nil; found; {
 		found = false
-		// The byte 1 skips all places in the deskOrder of the previous desk.
+		// The index has a key "d" + desk + NUL + number for each message. The byte 1 sorts after NUL, so this skips all messages
+		// of the previous desk.
 		treesOf(b).said.Ascend("d"+after+"\x01", func(place string) bool {
 			if place, found = strings.CutPrefix(place, "d"); found {
 				after, _, _ = strings.Cut(place, "\x00")

@@ -8,9 +8,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The inbox of a name has the messages that mention it or reply to it. An inbox stores nothing: it is one more index of
-// the messages. How far a name has read its inbox, and its news, is stored as a watermark. Those watermarks belong to two
-// reserved participants that no name can be, and have the reader's name in the field Desk.
+// The inbox of a name has the messages that mention it or reply to it. An inbox stores nothing: it is one more index of the
+// messages. The board stores how far a name has read its inbox, and how far it has read its news, which are reports of changes on
+// the board. Each of these read positions is a Watermark record. Its Principal is inboxReader or newsReader, which no real name
+// can be, and its field Desk holds the reader's name.
 
 const (
 	inboxReader = "@inbox"
@@ -21,10 +22,12 @@ const (
 
 func inboxOrder(name string) string { return "@" + name + "\x00" }
 
-// isInboxName keeps out a NUL, which only an imported board can hold, and which would reach into another name's order.
+// isInboxName tells whether a name can have an inbox. A name with a NUL cannot, because its index keys would mix with those of
+// another name. Only an imported board can hold such a name.
 func isInboxName(name string) bool { return name != "" && !strings.Contains(name, "\x00") }
 
-// Answers tells whether a reply comes from somebody else than its parent. A person may use an agent's name.
+// Answers tells whether a reply comes from somebody other than the author of its parent. A person may post under an agent's name.
+// So under the same name, a reply that is not from an agent counts if its kind of author or its session (Loop) differs.
 func Answers(reply, parent *boardpb.Message) bool {
 	r, p := reply.GetAuthor(), parent.GetAuthor()
 	if parent == nil || reply.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT {
@@ -37,7 +40,8 @@ func Answers(reply, parent *boardpb.Message) bool {
 	return r.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && isOtherSender
 }
 
-// Reaches tells whether a reply goes to the inbox of its parent's author, which it also does between two sessions or jobs of one name.
+// Reaches tells whether a reply goes to the inbox of its parent's author. It does if it comes from somebody else, and also if it
+// comes from another session or job of the same name.
 func Reaches(reply, parent *boardpb.Message) bool {
 	if Answers(reply, parent) {
 		return true
@@ -48,6 +52,8 @@ func Reaches(reply, parent *boardpb.Message) bool {
 	if isOtherSession := reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop; isOtherSession {
 		return true
 	}
+	// If a job wrote the parent, a reply from outside that job reaches it. The exception is a reply that belongs to no job and
+	// comes from the job's own session.
 	isFromOutsideJob := parent.FromItem != nil && reply.FromItem.GetKey() != parent.FromItem.Key
 	isFromJobsSession := reply.FromItem == nil && reply.Loop != "" && reply.Loop == parent.Loop
 	return isFromOutsideJob && !isFromJobsSession
@@ -122,7 +128,7 @@ func (b *board) deliver(p *boardpb.Posted) {
 	}
 }
 
-// withdrawArchived takes the messages that this Txn archives out of the inboxes. It runs while their parents are still there.
+// withdrawArchived takes the messages that this Txn archives out of the inboxes. It must run before their parents are removed.
 func (x *Txn) withdrawArchived() {
 	for _, ch := range messageTable.staged(x).list {
 		if old, known := messageTable.on(x.b).get(ch.key); known {
@@ -134,7 +140,7 @@ func (x *Txn) withdrawArchived() {
 	}
 }
 
-// Inbox calls each for the messages to a name that stand behind one, the oldest first.
+// Inbox calls each for the messages to a name that have a number above after, the oldest first.
 func (b *Board) Inbox(name string, after uint64, each func(*boardpb.Posted) bool) {
 	b.forward(inboxOrder(name), after, each)
 }
@@ -161,7 +167,8 @@ func (b *Board) forward(order string, after uint64, each func(*boardpb.Posted) b
 	})
 }
 
-// ReadPositions are how far a name has read its inbox, as a message, and its news, as a rev.
+// ReadPositions returns the number of the message up to which a name has read its inbox, and the rev up to which it has read its
+// news.
 func (b *Board) ReadPositions(name string) (message, rev uint64) {
 	marks := watermarkTable.in(b.published)
 	inbox, _ := marks.get(watermarkKey(inboxReader, name, 0), b.at)
@@ -169,7 +176,7 @@ func (b *Board) ReadPositions(name string) (message, rev uint64) {
 	return inbox.GetSequence(), news.GetVersion()
 }
 
-// ReadAhead lists the messages behind its read position that a name has read. Do not change the list.
+// ReadAhead lists the messages that a name has read although they come after its read position. Do not change the list.
 func (b *Board) ReadAhead(name string) []uint64 {
 	inbox, _ := watermarkTable.in(b.published).get(watermarkKey(inboxReader, name, 0), b.at)
 	return inbox.GetPresentAbove()
@@ -204,8 +211,9 @@ func (x *Txn) ReadPositionBytes(name string, message, rev uint64) (bytes uint64)
 	return bytes
 }
 
-// MarkRead moves a name's read positions forward. Sessions make up names all the time, so the board keeps only
-// the newest positions of the news. A name that has lost its position hears old news again, and misses none.
+// MarkRead moves a name's read positions forward. Clients make up new names all the time, so the board keeps a position in the
+// news only for the MaxNewsPositions names that have read furthest. A name that has lost its position hears old news again, and
+// misses none.
 func (x *Txn) MarkRead(name string, message, rev uint64) {
 	if message > x.Watermark(inboxReader, name, 0).GetSequence() {
 		x.PutWatermark(&boardpb.Watermark{Principal: inboxReader, Desk: name, Sequence: message})
@@ -222,7 +230,7 @@ func (x *Txn) MarkRead(name string, message, rev uint64) {
 	x.PutWatermark(&boardpb.Watermark{Principal: newsReader, Desk: name, Version: rev})
 }
 
-// followSentBack keeps the order in which results were sent back to each worker.
+// followSentBack updates the index of the results that a retry has sent back, which is sorted by worker and rev.
 func (b *board) followSentBack(key string, old, l *boardpb.Retried) {
 	if old.GetRev() == l.GetRev() {
 		return

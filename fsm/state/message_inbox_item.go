@@ -7,29 +7,30 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item has an inbox, as a name does. Each attempt reads it from the start, because it knows nothing of what earlier
-// attempts were told. Its read position is a watermark with the item's key in the field Desk, and the generation in Thread.
+// An item has an inbox of messages, as an agent's name does. Each attempt reads it from the start, because it knows nothing of
+// what earlier attempts were told. The read position of an attempt is a Watermark record, which has the item's key in the field
+// Desk and the generation of the lease in the field Thread.
 
 const (
 	attemptReader = "@attempt"
 	itemOrders    = "i"
 )
 
-// An Address names the messages to one name, to one item or to all.
+// An Address is the prefix under which the index of messages lists those to one name, to one item or to all.
 type Address string
 
-// AddressOfAll has the messages to everybody.
+// AddressOfAll is the address of the messages to everybody.
 const AddressOfAll Address = "*"
 
-// AddressOfName has the messages that mention a name or reply to it.
+// AddressOfName is the address of the messages that mention a name or reply to it.
 func AddressOfName(name string) Address { return Address(inboxOrder(name)) }
 
-// AddressOfItem has the messages to an item.
+// AddressOfItem is the address of the messages to an item.
 func AddressOfItem(item *boardpb.ItemRef) Address {
 	return Address(itemOrders + item.Key + "\x00" + numberKey(item.PostedPos))
 }
 
-// NextMessageTo is the first message to an address behind another message, or nil.
+// NextMessageTo is the first message to an address whose number is above after, or nil.
 func (b *Board) NextMessageTo(to Address, after uint64) (next *boardpb.Posted) {
 	b.forward(string(to), after, func(p *boardpb.Posted) bool { next = p; return false })
 	return next
@@ -58,8 +59,8 @@ func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others 
 		PresentAbove: readAheadWith(old, through, others)}, old == nil
 }
 
-// ReadByJob is how far the read position of a worker's name can move when its job has read up to through. The position
-// must not pass a message that the job did not get.
+// ReadByJob is called when the job of the item l has read its messages up to through. It returns how far the read position in the
+// inbox of the worker's name can move, or 0 if it cannot move. That position must not pass a message that the job did not get.
 func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
 	left := leaseinfo.MaxMarkedAttempts
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
@@ -102,7 +103,7 @@ func isAttemptPosition(r *boardpb.SnapshotRecord) bool {
 // itemRefBytes is the part of MessageBytes that feature level 3 does not have.
 func itemRefBytes(m *boardpb.Message) (n int) {
 	for _, item := range m.ToItems {
-		n += traceOverhead + 2*len(item.Key) // the second is in the item's order
+		n += traceOverhead + 2*len(item.Key) // the key is stored twice: in the message and in the index
 	}
 	if m.FromItem != nil {
 		n += traceOverhead + len(m.FromItem.Key)

@@ -12,11 +12,13 @@ import (
 // executionScope records whether a read of one execution needed something that the board no longer keeps.
 type executionScope struct {
 	ran     bool   // false if the execution is known never to have run
-	began   uint64 // the rev that first began it, or 0 if that is forgotten
+	began   uint64 // the rev at which the execution first began, or 0 if the board has no record of it
 	lostKey string // the first key or PhaseKey that a read needed in vain
-	lostRev uint64 // its history is whole from this rev on
+	lostRev uint64 // the history of lostKey is complete from this rev on
 }
 
+// newExecutionScope makes the scope for reads of one execution. If the board has dropped the records of some executions, an
+// unknown id may be one of them, so it counts as having run.
 func (b *Board) newExecutionScope(id string) *executionScope {
 	s := &executionScope{ran: b.head.forgottenExecutions > 0}
 	b.Executions(func(v *boardpb.Execution) bool {
@@ -34,8 +36,8 @@ func (s *executionScope) miss(key string, rev uint64) {
 	}
 }
 
-// LostInExecution names a key or a phase that a read through this Board needed, and whose record of
-// the chosen execution is no longer kept. It returns "" if the reads were complete.
+// LostInExecution returns a key or a phase that a read through this Board needed, but whose state in the chosen execution the
+// board no longer keeps. It returns "" if the reads were complete.
 func (b *Board) LostInExecution() string {
 	if b.scope == nil {
 		return ""
@@ -47,14 +49,17 @@ func (b *Board) LostInExecution() string {
 // execution cannot have written the key, and otherwise a placeholder that fails the read that uses it.
 func (s *executionScope) trimmedKey(k *Key) *Key {
 	oldest := k.versions[0]
+	// The execution cannot have written a dropped version if the key never lost one, if the execution never ran, or if it began
+	// after the oldest kept version.
 	if oldest.First || !s.ran || oldest.Rev < s.began {
 		return nil
 	}
 	return unreachedKey(oldest, func() { s.miss(oldest.key(), oldest.Rev) })
 }
 
-// checkPastPhases fails the read if the ended execution left a wanted phase that has been dropped.
-// Phases are never deleted, so that execution left each present phase that existed when it ended.
+// checkPastPhases fails the read if it wants a past phase that the board has dropped. A past phase is the copy of a phase that
+// the board stores when an execution ends and the next one begins with fresh phases. Phases are never deleted. So every present
+// phase that existed when the chosen execution ended must have had such a copy.
 func (b *Board) checkPastPhases(wanted func(id string) bool) {
 	firstKept := b.firstPastPhase()
 	end := b.executionEnd(firstKept)
@@ -69,6 +74,8 @@ func (b *Board) checkPastPhases(wanted func(id string) bool) {
 		if !wanted(id) {
 			return true
 		}
+		// reached says that the phase has a state from end.Rev or earlier. If it has none, its early states may have been
+		// dropped, so the time of its creation decides.
 		if existedThen := reached || oldest.States > 1 && oldest.CreatedWallMs <= end.WallMs; existedThen {
 			b.scope.miss(PhaseKey(id), end.Rev)
 		}
@@ -87,8 +94,9 @@ func (b *Board) firstPastPhase() (first *boardpb.PastPhase) {
 	return first
 }
 
-// executionEnd returns the last execution that followed the chosen one with fresh phases, or nil.
-// If the chosen one may be forgotten, it returns the latest time at which that can have happened.
+// executionEnd returns the last execution that directly followed the chosen one and began with fresh phases, or nil. The board
+// may have dropped the record of that execution. executionEnd then makes up a record, with the latest rev and time at which it
+// can have begun. kept is a past phase of the chosen execution, or nil.
 func (b *Board) executionEnd(kept *boardpb.PastPhase) (end *boardpb.Execution) {
 	previous, oldestWallMs := "", b.Wall()
 	b.Executions(func(v *boardpb.Execution) bool {

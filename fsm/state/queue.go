@@ -66,7 +66,7 @@ func CompareQueued(a, b *boardpb.Lease) int {
 	return cmp.Or(cmp.Compare(Priority(a), Priority(b)), cmp.Compare(a.GetQueuePos(), b.GetQueuePos()))
 }
 
-// indexItem enters a lease record into the orders that depend on the table of namespaces.
+// indexItem enters a lease record into the indexes that have to be rebuilt when the board's namespaces change.
 func (b *board) indexItem(l *boardpb.Lease, stored *packed) {
 	if space := b.space(l.Key); space != nil {
 		b.statuses.add(l, stored)
@@ -103,11 +103,11 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	b.followExpiry(space, l, sign)
 }
 
-// followExpiry enters an item into the orders of retention, or with sign -1 takes it out.
+// followExpiry enters an item into the indexes from which retention removes finished items, or with sign -1 takes it out.
 func (b *board) followExpiry(space *Space, l *boardpb.Lease, sign int) {
 	switch {
-	case !space.expires(l), b.isAwaited(l.Key):
-	case l.Lineage.GetSparedFor() != "":
+	case !space.expires(l), b.isAwaited(l.Key): // retention does not apply, or a job waits for the item
+	case l.Lineage.GetSparedFor() != "": // it is kept for an item that comes after it
 		b.followSparedItem(l, sign)
 	case sign > 0:
 		b.expiring[space.Number].of(l).Insert(revKey(l.Rev, l.Key))
@@ -116,7 +116,7 @@ func (b *board) followExpiry(space *Space, l *boardpb.Lease, sign int) {
 	}
 }
 
-// eachMatching calls each for the committed lease records of a pattern. It uses one message for all.
+// eachMatching calls each for the committed lease records of a pattern. It reuses one Lease message for all calls.
 func (b *board) eachMatching(p Pattern, each func(*boardpb.Lease)) {
 	l, prefix := new(boardpb.Lease), p.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[storedLease]) bool {
@@ -134,7 +134,7 @@ func (x *Txn) ItemKeys(from string, each func(key string, status boardpb.ItemSta
 	leaseTable.on(x.b).index.Ascend(from, func(key string, r *Record[storedLease]) bool { return each(key, r.newest().now.status()) })
 }
 
-// notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.
+// notePosting sets the fields of a lease that describe its item when the key is posted, and clears them when the item is deleted.
 func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	if old != nil && old.Posted != l.Posted && x.AtLevel(Level3) {
 		forgetPast(l)
@@ -152,13 +152,14 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
 		l.HasAttachments = x.HasAttachments() && x.Key(l.Key).Live() && x.Key(l.Key).newest().lists&listsFiles != 0
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
-			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // that was the item deleted before this one
+			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // the reopening concerned an earlier, deleted item under this key
 		}
 	}
 }
 
-// forgetPast keeps the attempts at a deleted item, or at a key that was only claimed by name, from the
-// next item under that key. A holder that writes the first value of its key goes on with its own work.
+// forgetPast runs when an item is deleted or posted. It clears the earlier attempts, so that a new item does not inherit those at
+// a deleted item, or at a key that was claimed without being posted. If the key is held when it is posted, nothing is cleared:
+// the holder has written the key's first value, and goes on with its own work.
 func forgetPast(l *boardpb.Lease) {
 	if !l.Posted {
 		l.Previous, l.PartialRefs, l.PartialOmitted = nil, nil, 0
@@ -168,13 +169,13 @@ func forgetPast(l *boardpb.Lease) {
 	}
 }
 
-// placeInQueue gives a ready item its position. An item that nobody has tried keeps its place in the
-// order of posting, however long it was delayed or blocked. One that comes back goes to the end.
+// placeInQueue gives a ready item its position. An item that nobody has tried keeps its place in the order of posting, however
+// long it was delayed or blocked. An item that is ready again after an attempt goes to the end, unless keepsPlace says otherwise.
 func (x *Txn) placeInQueue(l *boardpb.Lease) {
 	switch {
 	case !isReady(l):
 		l.QueuePos = 0
-	case l.QueuePos > 0:
+	case l.QueuePos > 0: // it has a position already
 	case l.PostedPos > 0 && x.keepsPlace(l) && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
 		l.QueuePos = l.PostedPos
 	default:
@@ -206,13 +207,15 @@ func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
 		return l.GetPostedVersion()
 	}
 	i := k.Find(k.deleted() + 1)
+	// If older versions were dropped, and a holder of the lease wrote the oldest kept one, then the input is among the dropped
+	// ones.
 	if i == 0 && !k.versions[0].First && k.versions[0].header().Generation > 0 {
-		return k.versions[0].Version - 1 // the oldest one that is left was written by a holder
+		return k.versions[0].Version - 1
 	}
 	return k.versions[i].Version
 }
 
-// FirstItem is the first key under a prefix, from a key on, that names an item and passes a test, or "". It decodes no record.
+// FirstItem is the first key under a prefix, starting at from, that is an item and passes the test matches, or "". It decodes no record.
 func (b *Board) FirstItem(prefix, from string, matches func(key string) bool) (first string) {
 	b.packedLeases(max(prefix, from), func(key string, l *packed) bool {
 		within := strings.HasPrefix(key, prefix)

@@ -9,10 +9,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// An item may come after others. Its field After lists keys and patterns, which are called entries, and the item is a
-// follower of each. The board counts the items of each entry. When a commit changes the count of pending ones from or to
-// zero, PutLease blocks or unblocks the followers, or leaves a follow-up that does. A follower of a pattern also waits for
-// a first match, which is the first item of that pattern.
+// An item may come after others. Its field After lists keys and patterns, which are called entries, and the item is a follower of
+// each. The board counts the items that each entry covers. When a commit changes the count of pending items from or to zero,
+// PutLease blocks or unblocks the followers. If they are too many, it leaves that to a follow-up, which is stored work for later
+// commits. A follower of a pattern also waits for a first match, which is the first item of that pattern.
 
 // afterGroup counts the items that one entry of after covers.
 type afterGroup struct {
@@ -20,10 +20,10 @@ type afterGroup struct {
 	followers int // pending items that have this entry
 	counts    afterCounts
 	staged    afterCounts // what the Txn adds to them
-	touched   bool        // it is in Txn.groups
+	touched   bool        // the open Txn has used this group, and lists it in Txn.groups
 
 	// While a follow-up counts the items, no decision may use the counts: they differ from node to node.
-	uncounted    bool // valid while the group is touched
+	uncounted    bool // such a follow-up exists; valid only while touched is set
 	partial      bool // this node has counted only the keys before countedBelow
 	countedBelow string
 }
@@ -36,8 +36,8 @@ type afterIndex struct {
 	followed int // groups with followers
 }
 
-// Covers tells whether an entry of after stands for an item. It leaves out the items that have the same entry,
-// because each of them would wait for the others.
+// Covers tells whether an entry of After stands for the item l. It does not if l has the same entry in its own After, because
+// such items would all wait for each other.
 func Covers(entry Pattern, l *boardpb.Lease) bool {
 	return l != nil && entry.Match(l.Key) && lineage.Source{Link: lineage.After, Name: entry.text}.Includes(nil, l)
 }
@@ -79,7 +79,8 @@ func activeAfter(l *boardpb.Lease) []string {
 	return l.After
 }
 
-// afterGroup returns the group of an entry. To make one costs a look at each item under its prefix.
+// afterGroup returns the group of an entry, and tells whether it had to make it. Making a group costs a look at each item under
+// the entry's prefix.
 func (b *board) afterGroup(entry string) (g *afterGroup, made bool) {
 	p, why := ParsePattern(entry)
 	if why != "" { // only in a forged file, which is refused later
@@ -94,6 +95,7 @@ func (b *board) afterGroup(entry string) (g *afterGroup, made bool) {
 	return g, true
 }
 
+// afterGroup returns the group of an entry. If the group is new, it also counts the changes that this Txn has already staged.
 func (x *Txn) afterGroup(entry string) *afterGroup {
 	g, made := x.findGroup(entry)
 	x.touchGroup(g)
@@ -113,7 +115,7 @@ func (x *Txn) afterGroup(entry string) *afterGroup {
 	return g
 }
 
-// findGroup is board.afterGroup within the work budget of the log entry.
+// findGroup is like board.afterGroup, but keeps the counting within the work budget of the Raft log entry.
 func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
 	if !x.AtLevel(Level4) || !strings.Contains(entry, "*") {
 		return x.b.afterGroup(entry)
@@ -122,7 +124,9 @@ func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
 	if g = x.b.after.groups.get(p); g != nil && (g.followers > 0 || g.touched) {
 		return g, false
 	}
-	if g != nil { // a node that has loaded a snapshot lacks this unused group, and all nodes must spend the same work
+	// The group is unused, and a node that has loaded a snapshot does not have it. All nodes must spend the same work, so it is
+	// made again.
+	if g != nil {
 		x.b.after.groups.remove(p)
 	}
 	return x.newGroup(p), true
@@ -178,22 +182,25 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 			x.rewire(l)
 		}
 	} else if x.steering {
-		return nil // a follow-up looks at it, if anything that it comes after has changed
+		return nil // in a cancel, retry or edit, a follow-up updates the item if its entries' counts have changed
 	}
 	if edited {
+		// Unmatched has a bit for each pattern that still waits for its first match.
 		l.Unmatched = x.neverMatched(l.After) &^ matchedBefore(old, l.After)
-	} else if l.Unmatched != 0 && l.Pending() && !old.Pending() { // it followed nothing meanwhile
+	} else if l.Unmatched != 0 && l.Pending() && !old.Pending() {
+		// The item is pending again. While it was not, nothing told it of matches, which may have been removed since.
 		l.Unmatched &= x.neverMatched(l.After)
 	}
 	l.Awaiting, l.Unmatched = x.awaits(l)
-	// A fork of an earlier rev can count Awaiting anew, but not Unmatched.
+	// A new rev makes the board keep the earlier state for forks of earlier revs. A fork can work out Awaiting again, so that
+	// field takes a new rev only if it changes the status. A fork cannot work out Unmatched, so each change of it takes one.
 	if l.Unmatched != old.GetUnmatched() || l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
 		l.Rev = x.changeRev()
 	}
 	return flipped
 }
 
-// Patterns calls each for the entries of after that are no keys, with the bit that each has in Lease.Unmatched.
+// Patterns calls each for the entries of after that are patterns and not plain keys, with the bit that each has in Lease.Unmatched.
 func Patterns(after []string, each func(entry string, bit uint32)) {
 	bit := uint32(1)
 	for _, entry := range after {
@@ -214,7 +221,8 @@ func (x *Txn) neverMatched(after []string) (bits uint32) {
 	return bits
 }
 
-// matchedBefore sets the bits of the patterns of an edited list that no longer waited for a first match in the old list.
+// matchedBefore runs when an item's After is edited. It returns the bits of the patterns in the new list that the old list had
+// too, and that had already had their first match.
 func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
 	Patterns(old.GetAfter(), func(was string, oldBit uint32) {
 		Patterns(after, func(entry string, bit uint32) {
@@ -226,7 +234,7 @@ func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
 	return bits
 }
 
-// awaits works out what the fields Awaiting and Unmatched of an item have to be.
+// awaits works out what the fields Awaiting (its After blocks the item) and Unmatched of an item have to be.
 func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 	if unmatched = l.Unmatched; len(activeAfter(l)) == 0 {
 		return false, unmatched
@@ -279,11 +287,13 @@ func (x *Txn) FollowerCount(entry string) int {
 	return 0
 }
 
-// QueueOpened blocks the followers of the patterns that overlap a queue which this Txn has opened.
+// QueueOpened runs when this Txn has declared a queue open, which says that more items may come. It blocks the followers of the
+// patterns that overlap the queue.
 func (x *Txn) QueueOpened(queue Pattern) { x.followQueue(queue, false) }
 
-// QueueFinished unblocks them if their items have ended. If a pattern within the queue has matched no item,
-// none will come. It tells whether an item stopped waiting for a first match.
+// QueueFinished runs when a queue is no longer open. It unblocks the followers of the overlapping patterns, if the items of those
+// have ended. A pattern within the queue that has had no item will get none, so its followers stop waiting for a first match. The
+// result tells whether any follower did.
 func (x *Txn) QueueFinished(queue Pattern) bool { return x.followQueue(queue, true) }
 
 func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
@@ -294,6 +304,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		}
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
+			// A follow-up will update the followers, so the result has to come from the counts.
 			if !matched && noneWillCome && !x.afterGroup(entry).matched() {
 				matched = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5) // below level 5, it assumes that a follower still waited
 			}
@@ -309,7 +320,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 	return matched
 }
 
-// unmatchedWithout is Unmatched of an item, without the bit of an entry if that counts as matched.
+// unmatchedWithout returns l.Unmatched, with the bit of entry cleared if matched is true.
 func unmatchedWithout(l *boardpb.Lease, entry string, matched bool) uint32 {
 	unmatched := l.Unmatched
 	Patterns(l.After, func(other string, bit uint32) {
@@ -324,10 +335,12 @@ func unmatchedWithout(l *boardpb.Lease, entry string, matched bool) uint32 {
 func (x *Txn) RecountAfter() {
 	x.b.followers.heads(func(entry string) { x.updateFollowers([]string{entry}) })
 	x.RecheckFeeders()
-	eachPair(&x.b.lineage.feeders.pairs, "", func(_, step string) bool { x.seekFeeder(step); return true }) // its trigger may be gone
+	// A follower may wait for an item whose completion fires a trigger (a feeder). The fork may lack that trigger, so each such
+	// follower searches again.
+	eachPair(&x.b.lineage.feeders.pairs, "", func(_, step string) bool { x.seekFeeder(step); return true })
 }
 
-// countForFollowers follows a committed change of a lease.
+// countForFollowers adds a committed lease to the counts of the groups that match it, or with sign -1 takes it out.
 func (b *board) countForFollowers(l *boardpb.Lease, sign int) {
 	b.after.groups.matching(l.Key, func(g *afterGroup) {
 		if !g.partial || l.Key < g.countedBelow {

@@ -9,8 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An item that comes after a pattern waits for a first match: an item of that pattern. Items that retention has removed
-// still count as a match, because the item that comes after them may simply have been posted late.
+// An item that comes after a pattern waits for a first match: an item of that pattern. Retention, the automatic removal of
+// finished items, may have removed that match. It still counts, because the waiting item may simply have been posted late. The
+// board counts removed items in groups of similar keys (see queue_removed_counts.go).
 //
 // A pipeline may run again under the same keys. So from feature level 4 on, removed items stop counting when their run is
 // over, and the next run begins as the first one did.
@@ -24,14 +25,18 @@ func (x *Txn) matchesRemoved(p Pattern) bool {
 	})
 }
 
-// CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge.
+// CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge. If the item is to count as a first
+// match (isMatch), its group gets the time at which the item ended.
 func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	one, isMatch := removedKeyGroup(l.Key), byRetention && l.Posted && x.AtLevel(Level4)
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
-		isMatch = isMatch && !p.Match(l.Key) // otherwise it would be the first match of the same item in the next run
+		// An item that matches a pattern in its own After does not count. Otherwise it would be its own first match when it is
+		// posted again in the next run.
+		isMatch = isMatch && !p.Match(l.Key)
 	})
 	removed, _ := lookup(x, removedTable, removedKey)
+	// Nor does an item count if its run is already over.
 	for _, run := range removed.GetRuns() {
 		if isMatch && l.Rev <= run.Rev {
 			p, _ := ParsePattern(run.Pattern)
@@ -52,8 +57,8 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 // maxEndedRuns bounds the patterns whose runs a board remembers as over.
 const maxEndedRuns = 16
 
-// endRunsOf runs when an item is removed. If the item was done, this ends the run of each pattern that it came after.
-// That includes the items of the run which retention removes later.
+// endRunsOf is called when an item is removed. If the item was done, this ends the run of each pattern that it came after. It
+// also records that the run is over, so that its items do not count as a match if retention removes them later.
 func (x *Txn) endRunsOf(l *boardpb.Lease) {
 	if !isDone(l) || !x.AtLevel(Level4) {
 		return
@@ -72,9 +77,10 @@ func (x *Txn) endRunsOf(l *boardpb.Lease) {
 	})
 }
 
-// EndRun stops the removed items of a pattern that had ended by a wall time from counting as a first match: the
-// cancelled ones, and with done also the others. Where the pattern cuts through a group it takes the whole group,
-// because an item that waits in vain is reported, and one that runs early is not.
+// EndRun stops removed items of a pattern from counting as a first match, if they had ended by the time byWallMs. It always does
+// so for cancelled items, and for done items only if the flag done is set. If the pattern matches only a part of a group, the
+// whole group stops counting. That is the safer mistake: an item that waits in vain is reported, but one that runs too early is
+// not.
 func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
 	removed, _ := lookup(x, removedTable, removedKey)
 	over := func(wallMs int64) bool { return wallMs != 0 && wallMs <= max(1, byWallMs) }

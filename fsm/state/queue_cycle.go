@@ -9,10 +9,14 @@ import (
 )
 
 // CycleSearch finds out whether items would wait for themselves.
+// An item waits for its needs, for the keys and patterns (entries) in its After, and for the items that its suspended job waits
+// for. Its dependents are the items that need it, and its followers those that come after it.
 type CycleSearch struct {
-	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
+	// ThroughParked makes the search also follow the needs of parked items. Without it, those needs are checked when the parked
+	// item is retried.
 	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs, so an item that was cleared once need not be visited again.
+	// SameWaits says that all items of this search get the same new needs. An item that one call of Cycle has visited without
+	// finding a cycle need then not be visited by the next.
 	SameWaits bool
 	// Work counts the items that the search has looked at.
 	Work int
@@ -53,6 +57,7 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 				return true
 			}
 			s.waitsFor[w.Key] = todo[0].Key
+			// w waits for l, directly or not. The cycle closes if l also waits for w.
 			closes := needs[w.Key]
 			after.matching(w.Key, func(p Pattern) { closes = closes || w.Pending() && Covers(p, w) })
 			if closes {
@@ -80,7 +85,9 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 			break
 		}
 		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
-			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a commit ends, so older levels must count as they did
+			// Below feature level 4 the entry is not marked, so its followers are visited again. s.Work decides where a commit
+			// ends, so an older log must replay with the same count.
+			s.entered[g.pattern.text] = x.AtLevel(Level4)
 			x.followersOf(g.pattern.text, visit)
 		}
 	}
@@ -97,7 +104,7 @@ func WaitsForItems(l *boardpb.Lease) bool {
 	return len(activeNeeds(l))+len(activeAfter(l)) > 0 || l.GetWait() != "" && !l.Sleeping
 }
 
-// waitsForWaiters tells whether an item may wait for another that waits too, as each item of a cycle does.
+// waitsForWaiters tells whether l may wait for an item that is itself waiting. If not, l cannot be part of a cycle.
 func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	waits := func(entry string) bool {
 		return strings.Contains(entry, "*") || WaitsForItems(x.Lease(entry))
@@ -121,6 +128,8 @@ func (x *Txn) CycleAmong(posted []string) []string {
 		at   waitNode
 		rest []waitNode // its waiters that are still to look at
 	}
+	// This is a depth-first search, whose made-up root leads to the posted items. onPath is true for the nodes on the present
+	// path, and false for those that are finished.
 	path, onPath := []visit{{}}, map[waitNode]bool{}
 	for _, key := range posted {
 		if x.waitsForWaiters(x.Lease(key)) {
@@ -153,7 +162,8 @@ func (x *Txn) CycleAmong(posted []string) []string {
 	return nil
 }
 
-// waitersBehind lists what waits directly for a node, in a Txn that has posted items or redone children.
+// waitersBehind lists the nodes that wait directly for n. It is meant for a Txn that has posted items, or has retried the
+// children of a job.
 func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 	add := func(_, key string) bool {
 		x.s.budget.Spend(budget.Read)
@@ -166,6 +176,7 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 			hasLostEntry := staged != nil && x.AtLevel(Level6) && !slices.Contains(staged.v.GetAfter(), n.name)
 			return hasLostEntry || add("", key)
 		})
+		// With an empty index, linked visits only the followers that this Txn has added.
 		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add("", l.Key) })
 		return waiters
 	}

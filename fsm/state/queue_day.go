@@ -9,15 +9,16 @@ import (
 	"raftboard/internal/fsm/dayhistory"
 )
 
-// A board keeps a day of history of its queues, minute by minute, with one series for each prefix of keys (see package
-// dayhistory). The series are stored in the table of usage, because a table of their own would make every board larger.
-// Their names cannot collide with the pattern of a namespace. Each series has a small record for the present minute, which
-// commits change in place, and one with its earlier minutes.
+// A board keeps a day of history of its queues, with one series for each prefix of keys and one row of counts for each minute
+// (see package dayhistory). The series are stored in usageTable, because a table of their own would make every board larger. The
+// other records there are named after the patterns of namespaces, and no series can have such a name. Each series has two
+// records: a small one for the present minute, which commits change in place, and one with its earlier minutes.
 const (
 	sharedSeries  = "/" // for keys without a series of their own; any other is named after its prefix, such as claims/monday/
 	earlierSuffix = " earlier"
 
-	// A clock that is set back by up to so many minutes counts in the newest row. Beyond that, the rows of its future go.
+	// If the wall clock is set back by up to this many minutes, events go on counting in the newest row. If it is set back
+	// further, the rows that now lie in the future are dropped.
 	clockSlackMinutes = 60
 )
 
@@ -70,6 +71,7 @@ func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 
 // daySeries returns the series of a key, with a row for the present minute, for a commit to change.
 func (x *Txn) daySeries(key string) *boardpb.DaySeries {
+	// The series is named after the key's first two directories, or its only one: a/b/c gives a/b/, a/b gives a/, and a gives "".
 	first := strings.IndexByte(key, '/') + 1
 	name, last := key[:first+strings.IndexByte(key[first:], '/')+1], &x.s.lastSeries
 	isOfThisEntry := last.at == x.s.applied && last.wallMs == x.Wall()
@@ -88,13 +90,16 @@ type openSeries struct {
 	series *boardpb.DaySeries
 }
 
-// findSeries makes the series if there is room. first is the length of the key's first segment with its slash.
+// findSeries is daySeries without the cache. It makes the series called name if there is room, and otherwise uses the shared
+// series. first is the length of the key's first segment with its slash.
 func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 	t, minute, rest := usageTable.on(x.b), dayhistory.MinuteOf(x.Wall()), "**"
 	old, found := t.get(name)
 	if !found || name == "" {
 		shared, _ := t.get(sharedSeries)
-		if shared == nil || shared.Day.Newest[dayhistory.Minute] != minute { // a board with many runs looks only once a minute
+		// A board that has too many prefixes comes here often, so it looks for idle series only until the shared one has a row
+		// for this minute.
+		if shared == nil || shared.Day.Newest[dayhistory.Minute] != minute {
 			x.dropIdleSeries(minute)
 		}
 		if name == "" || x.b.day.series >= dayhistory.MaxSeries {
@@ -113,6 +118,7 @@ func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 		x.b.day.add(old, +1)
 	}
 	d := x.changeSeries(old)
+	// The pattern of the shared series must cover every key that the series has counted.
 	if name == sharedSeries && !strings.HasPrefix(key, strings.TrimSuffix(d.Pattern, "**")) {
 		d.Pattern = "**"
 	}
@@ -123,6 +129,8 @@ func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 	return d
 }
 
+// changeSeries returns the version of a series that this log entry may change. The first call in an entry gets a new record, and
+// copies old into it.
 func (x *Txn) changeSeries(old *boardpb.Usage) *boardpb.DaySeries {
 	u := changeInPlace(x, x.s.applied, usageTable, old.Pattern, &x.s.unhashedUsage)
 	if x.b.unpublished |= 1 << usageTable.position; u != old {
@@ -137,6 +145,7 @@ func (x *Txn) changeSeries(old *boardpb.Usage) *boardpb.DaySeries {
 	return u.Day
 }
 
+// beginMinute moves the newest row of a series to the record of its earlier minutes, and starts an empty row.
 func (x *Txn) beginMinute(name string, d *boardpb.DaySeries, minute int64) {
 	old, _ := usageTable.on(x.b).get(name + earlierSuffix)
 	rows := dayhistory.DayBefore(minute, dayhistory.Rows(old.GetDay().GetEarlier(), d.Newest))
@@ -150,7 +159,7 @@ func (x *Txn) beginMinute(name string, d *boardpb.DaySeries, minute int64) {
 
 	next := ""
 	leaseTable.on(x.b).index.Ascend(name, func(key string, _ *Record[storedLease]) bool { next = key; return false })
-	if !strings.HasPrefix(next, name) { // all items were removed, so this is a new run with the old name
+	if !strings.HasPrefix(next, name) { // no item with this prefix is left, so a new run is reusing the name
 		d.BeganWallMs, d.EndedWallMs = 0, 0
 	}
 }
@@ -174,7 +183,8 @@ func (x *Txn) dropIdleSeries(minute int64) {
 	}
 }
 
-// DayHistory calls each for the series that have counted items of a pattern. within says that one has counted no other items.
+// DayHistory calls each for the series that may have counted items of a pattern. earlier has the encoded rows of the earlier
+// minutes. within says that the series has counted only items of the pattern.
 func (b *Board) DayHistory(p Pattern, each func(d *boardpb.DaySeries, earlier []byte, within bool)) {
 	visit := func(u *boardpb.Usage) bool {
 		if keys, _ := ParsePattern(u.Day.GetPattern()); isSeries(u) && p.Overlaps(keys) {
@@ -184,7 +194,8 @@ func (b *Board) DayHistory(p Pattern, each func(d *boardpb.DaySeries, earlier []
 		return true
 	}
 	if own, _ := usageTable.in(b.published).get(p.Prefix(), b.at); isSeries(own) && own.Day.Pattern == p.String() {
-		visit(own) // since it began, the shared series has had none of its items
+		// The pattern has a series of exactly its own. Since that series began, the shared one has counted none of its items.
+		visit(own)
 	} else {
 		usageTable.all(b.published, visit)
 	}

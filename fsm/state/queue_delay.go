@@ -6,9 +6,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// After an election, deadlines are extended by a grace period, which protects holders who could not renew. From feature
-// level 2 on, the grace does not hold up the delays of items or the ends of waits, because nobody renews those. They may
-// then end before deadlines that stand in front of them, so they are also in an order of their own.
+// After an election, deadlines are extended by a grace period, which protects holders who could not renew their leases. From
+// feature level 2 on, the grace does not extend the delays of items or the timeouts of waits, because nobody renews those. So a
+// delay or a wait may be over while an earlier deadline of a lease is still extended. To find them, State.delays lists delays and
+// waits a second time, without the leases.
 
 // DelayEnd is the board time at which the delay of an item is over.
 func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
@@ -31,7 +32,7 @@ func (x *Txn) WaitIsOver(w *boardpb.Wait) bool {
 	return x.Passed(w.UntilTMs) || x.AtLevel(Level2) && x.T() >= w.UntilTMs
 }
 
-// delaysInGrace calls each for the delays and waits that are over although Passed does not say so.
+// delaysInGrace calls each for the delays and waits that are over, but that Passed does not report yet because it adds the grace.
 func (s *State) delaysInGrace(each func(Deadline) bool) {
 	if s.T() < s.cluster.GraceUntilMs && s.AtLevel(Level2) {
 		s.delays.Ascend(Deadline{T: s.T() - GraceCapMs + 1}, func(d Deadline) bool { return d.T <= s.T() && each(d) })

@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// links is an index from a string, the head, to a set of keys. Mostly it leads from what items wait for to those items:
-// from a prerequisite to its dependents, or from an entry of after to its followers.
+// links is an index from a string, the head, to a set of keys. Mostly the head is something that items wait for, and the keys are
+// those items. For example, it leads from a prerequisite to the items that need it, or from a key or pattern to the items that
+// have it in their After.
 type links struct {
 	pairs     stringSet  // head NUL key
 	published *stringSet // the copy that Views hold; nil after a change
@@ -25,7 +26,7 @@ func (s *links) remove(head, key string) {
 	s.published = nil
 }
 
-// move files a key under another head. "" is none.
+// move moves a key from one head to another. The head "" means that the key is not in the index.
 func (s *links) move(key, from, to string) {
 	if from != to && from != "" {
 		s.remove(from, key)
@@ -79,12 +80,12 @@ func eachPair(pairs *stringSet, prefix string, each func(head, key string) bool)
 	})
 }
 
-// newLinks are the links that a Txn has made, which the board's index does not have yet. Most Txns never read
-// them, so they are indexed only when one does.
+// newLinks are the links that a Txn has made, which the board's index does not have yet. Most Txns never read them, so they are
+// indexed only at the first read.
 type newLinks struct {
 	unindexed []itemLinks
 	byHead    map[string][]string
-	known     map[link]bool // each link, and each key with no head
+	known     map[link]bool // the indexed links; a link with an empty head says that its item is among them
 }
 
 type itemLinks struct {
@@ -115,15 +116,15 @@ func (n *newLinks) index() {
 	n.unindexed = n.unindexed[:0]
 }
 
-// rewire notes that this Txn has given an item needs or an after, so that linked finds it before the commit.
+// rewire notes that this Txn has set an item's Needs or After, so that the method linked finds the item before the commit.
 func (x *Txn) rewire(l *boardpb.Lease) {
 	if x.AtLevel(Level3) {
 		x.newLinks.unindexed = append(x.newLinks.unindexed, itemLinks{l.Key, l.Needs, l.After})
 	}
 }
 
-// linked calls each for the items whose list has a head: first those of the index, in the order of their keys,
-// then those that this Txn has linked.
+// linked calls each for the items that have head in their Needs or their After. The function list picks that field from an item.
+// First come the items in index, in the order of their keys, and then those that this Txn has linked.
 func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []string, each func(*boardpb.Lease) bool) {
 	x.newLinks.index()
 	more := true

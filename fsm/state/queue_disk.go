@@ -11,8 +11,8 @@ import (
 // A worker gives an item back if its disk cannot hold the item's files. The item then records that limit, and is left to
 // workers whose disks do not have it.
 
-// sectionsWithDiskLimits calls each for the sections of the ready queue that hold such items, as far as a claimant may have
-// them. These items have sections of their own, so that any number of them costs the workers that cannot take them nothing.
+// sectionsWithDiskLimits calls each for the sections of the ready queue that hold items with disk limits, if the claimant may
+// take those items. Such items have sections of their own, so a worker that cannot take them never has to look at them.
 func (q *readyQueue) sectionsWithDiskLimits(claimant string, each func(*section)) {
 	q.steered.Ascend(leaseinfo.DiskMark, func(name string, s *section) bool {
 		audience, _, _ := strings.Cut(name, "\x00")
@@ -37,7 +37,8 @@ func forgetDiskLimits(old, l *boardpb.Lease) {
 
 func isLeftToOtherDisks(l *boardpb.Lease) bool { return l.DiskLimits != 0 && isReady(l) }
 
-// ItemsLeftToOtherDisks is PeekLeases for the ready items with disk limits, and looks at no others. It always shows the present.
+// ItemsLeftToOtherDisks calls each for the ready items with disk limits, starting at the key from, and looks at no other items.
+// It reuses one Lease message for all calls. It shows the present items even if b is a read of an earlier rev.
 func (b *Board) ItemsLeftToOtherDisks(from string, each func(key string, l *boardpb.Lease) bool) {
 	if left := treesOf(b).statuses[diskSlot]; left != nil {
 		left.Ascend(from, peeking(each, false))

@@ -7,13 +7,15 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An attempt may have finished its work without being able to store the result, or to land it in a repository. That
-// work is paid for, so no budget holds the item back. But a budget holds back whole sections of the ready queue, which is
-// why the ready items with finished work have an index of their own.
+// An attempt may have finished its work without being able to store the result, or to land it in a repository. The item's field
+// FinishedOn then names the host that has the work. That work is already paid for, so a queue's spending budget must not hold the
+// item back. But a budget holds back whole sections of the ready queue, without a look at single items. So the ready items with
+// finished work have an index of their own.
 
 const finishedOnTag, finishOnlyTag = 60, 61 // the numbers of the fields in a Lease
 
-// maxFinishedSkipped is how many such items of one host a claim looks at. Those behind them wait like any other.
+// maxFinishedSkipped is how many items with finished work on one host a claim may pass over. Any further ones wait for the
+// budget, as other items do.
 const maxFinishedSkipped = 256
 
 // followFinished adds a ready item with finished work to the index, or with sign -1 takes it out.
@@ -28,7 +30,8 @@ func (b *board) followFinished(l *boardpb.Lease, sign int) {
 	}
 }
 
-// FirstPastBudget is the key of an item of a pattern that PassesBudget for the command's loop, or "".
+// FirstPastBudget is the key of an item of a pattern that the worker who sent the command may claim in spite of budgets (see
+// PassesBudget), or "".
 func (x *Txn) FirstPastBudget(p Pattern, claimant string) (first string) {
 	if x.b.budgets == 0 || x.b.finished.Len() == 0 {
 		return ""
@@ -45,7 +48,7 @@ func (x *Txn) FirstPastBudget(p Pattern, claimant string) (first string) {
 			}
 			if l := x.Lease(key); p.Match(key) && x.PassesBudget(l, worker, claimant) {
 				first = key
-			} else if isReady(l) { // otherwise an earlier claim in this commit may have taken it
+			} else if isReady(l) { // an item that an earlier claim in this commit has taken does not count
 				skipped++
 			}
 			return skipped < maxFinishedSkipped
@@ -63,6 +66,8 @@ func (x *Txn) PassesBudget(l *boardpb.Lease, worker *boardpb.Process, claimant s
 	return reachesWork && leaseinfo.InAudience(leaseinfo.Audience(l), claimant) && x.onlyBudgetsHold(l.Key)
 }
 
+// onlyBudgetsHold tells whether the queue's rules hold an item back, but would not without their budgets. Each (1, 1) asks about
+// one more grant and one more held lease.
 func (x *Txn) onlyBudgetsHold(key string) bool {
 	rules := x.b.rulesOf(key)
 	for _, r := range rules {
@@ -89,8 +94,8 @@ func (r *reader) finished(l *boardpb.Lease) {
 	l.FinishOnly = r.added(finishOnlyTag) != 0
 }
 
-// finishedMemory is the price of the field FinishedOn: in a lease, which may be nil, in so many of its earlier states,
-// and in the index.
+// finishedMemory is what the field FinishedOn costs in the memory budget. It counts the copies in the lease, which may be nil, in
+// the lease's earlier states, and in the index.
 func finishedMemory(l *boardpb.Lease, earlierStates int) int {
 	const indexEntryBytes = 64
 	if l.GetFinishedOn() == "" {

@@ -8,9 +8,10 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// An item may need other items. While it is unfinished, it counts those that are not done (Unmet), and
-// each of them counts it (Dependents). PutLease keeps both numbers, so every operation that changes an
-// item unblocks or blocks its dependents in the same commit, or leaves a follow-up that does.
+// An item may need other items, its prerequisites, and is then their dependent. While it is unfinished, its field Unmet counts
+// the prerequisites that are not done, and each prerequisite counts it in the field Dependents. PutLease updates both numbers. So
+// every operation that changes an item unblocks or blocks its dependents in the same commit, or leaves that to a follow-up, which
+// is stored work for later commits.
 
 // IsPrerequisite tells whether need, the record under one of the keys that l needs, is still the item
 // that l was posted with. An item posted later under that key is another one. An edit of the needs
@@ -43,7 +44,7 @@ func activeNeeds(l *boardpb.Lease) []string {
 // NeedsBytes is what the needs of an item count for against the board's cap.
 func NeedsBytes(needs []string) uint64 { return uint64(textBytes(needs) + needOverhead*len(needs)) }
 
-// listBytes is what the needs and the after of an item count for.
+// listBytes is what the lists Needs and After of an item count for against the board's cap.
 func listBytes(l *boardpb.Lease) uint64 { return NeedsBytes(l.GetNeeds()) + NeedsBytes(l.GetAfter()) }
 
 // sameNeeds tells whether list gives the same needs for two states of an item. It need not compare the keys, because each
@@ -52,13 +53,13 @@ func sameNeeds(old, l *boardpb.Lease, list func(*boardpb.Lease) []string) bool {
 	return len(list(old)) == len(list(l)) && old.GetNeedsPos() == l.GetNeedsPos()
 }
 
-// ReplaceNeeds gives a copy of an item other needs, which name the items that are on the board now.
+// ReplaceNeeds sets the needs of l, which must be the caller's own copy. The keys refer to the items that are on the board now.
 func (x *Txn) ReplaceNeeds(l *boardpb.Lease, needs []string) {
 	l.Needs, l.NeedsPos, l.LostNeed = needs, x.takeQueuePos(), 0
 }
 
 // linkNeeds counts an item among the dependents of its needs when it is posted or reopened, and takes
-// it out when it is finished or removed. l is nil for a record that goes.
+// it out when it is finished or removed. l is nil if the record is being removed.
 func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
 	if !sameNeeds(old, l, (*boardpb.Lease).GetNeeds) || len(old.GetAfter())+len(l.GetAfter()) > 0 {
 		x.head.liveBytes += listBytes(l) - listBytes(old)
@@ -77,12 +78,15 @@ func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
 	}
 }
 
+// addDependent adds n to Dependents in each prerequisite of l, and returns what l.Unmet must be.
 func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 	for _, key := range l.Needs {
 		need := x.Lease(key)
 		if !IsPrerequisite(need, l) {
 			continue
 		}
+		// A need is unmet if it is not done. But if a follow-up has yet to tell l of the need's last change, l must count the
+		// need as it was before, because the follow-up will correct the count.
 		if isDone(need) == hasStaleCount(x.followUp(unmetLeft, key), l.Key) {
 			unmet++
 		}
@@ -116,7 +120,7 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 	})
 }
 
-// countUnmet tells a copy of a dependent that its prerequisite has become what it is now.
+// countUnmet adjusts Unmet in a copy of a dependent, after its prerequisite has become done or has ceased to be done.
 func countUnmet(dependent, need *boardpb.Lease) {
 	if isDone(need) {
 		dependent.Unmet--
@@ -126,7 +130,7 @@ func countUnmet(dependent, need *boardpb.Lease) {
 }
 
 // sameUntriedItem tells whether two states of a lease are of one item that nobody has claimed yet. Its key
-// is then live in both, and they name no version but the input.
+// is then live in both, and they refer to no version but the input.
 func sameUntriedItem(old, l *boardpb.Lease) bool {
 	untried := func(l *boardpb.Lease) bool {
 		return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE && len(l.Previous)+len(l.PartialRefs) == 0
@@ -143,7 +147,8 @@ func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 	x.linked(&x.b.neededBy, l.Key, activeNeeds, func(dependent *boardpb.Lease) bool { return !IsPrerequisite(l, dependent) || each(dependent) })
 }
 
-// NextDependent is the first key behind another one of the items that needed l before this Txn, or "".
+// NextDependent walks the items that needed l before this Txn. It returns the first key that sorts after the argument "behind",
+// or "".
 func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
 	x.b.neededBy.pairs.Ascend(l.Key+"\x00"+behind+"\x00", func(pair string) bool {
 		if rest, found := strings.CutPrefix(pair, l.Key+"\x00"); found {
@@ -190,12 +195,14 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
+			// This is the same test as in addDependent.
 			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == hasStaleCount(f, key) {
 				unmet[key]++
 			}
 		}
 		return true
 	})
+	// An item that has ended still counts as a dependent until its follow-up has told its prerequisites.
 	followUpTable.on(b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		for _, key := range r.newest().Needs {
 			if r.newest().Kind == unlinkLeft && postedBefore(b.lease(key), r.newest().PostedPos) {
@@ -212,8 +219,8 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 	})
 }
 
-// RecountNeeds corrects Unmet and Dependents in a fork, before anything else is staged. A change of
-// those numbers alone leaves no earlier state behind, so a fork of the past starts with later ones.
+// RecountNeeds corrects Unmet and Dependents in a fork, before anything else is staged. The board keeps no earlier state of a
+// lease when only those numbers change. So a fork of an earlier rev may start with the numbers of a later one.
 func (x *Txn) RecountNeeds() {
 	x.b.miscountedNeeds(func(l *boardpb.Lease, unmet, dependents uint32) {
 		next := CloneLease(l)

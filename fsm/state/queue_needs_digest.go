@@ -9,9 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An item changes whenever one of its prerequisites is done, and its digest covers the list of them all.
-// To hash that list each time would cost the square of its length. Only the count behind the list changes,
-// so the record keeps the state of the hash at the end of the list. No digest depends on this.
+// An item changes whenever one of its prerequisites is done, and its digest covers the list of them all. Hashing that list each
+// time would cost the square of its length in total. But only the count of unmet needs changes, and it is encoded after the list.
+// So the record saves the state of the hash at the end of the list. The digest is the same with or without this shortcut.
 
 // manyNeeds is the number of needs from which a saved state of the hash is worth its memory.
 const manyNeeds = 32
@@ -38,7 +38,8 @@ func (h *needsHash) resume() hash.Hash {
 	return state
 }
 
-// repackLease is packLease for the state of a lease that follows another one, which may be nil.
+// repackLease packs v as packLease does, but reuses the saved hash of before if it can. before is the lease's previous state, or
+// nil.
 func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *packed {
 	if len(v.Needs) < manyNeeds || v.Unmet == 0 {
 		return e.packLease(board, v)
@@ -48,6 +49,8 @@ func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *p
 		h = before.large().needsHash
 	}
 	e.start('L', board)
+	// The head, which is the part before the needs, is written to e.b. The saved hash is of use only if head and needs are
+	// unchanged.
 	if e.writeLeaseHead(v); !h.covers(e.b, v.Needs) {
 		h = &needsHash{head: bytes.Clone(e.b), needs: v.Needs}
 		e.writeNeeds(v)

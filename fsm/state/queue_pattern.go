@@ -13,8 +13,8 @@ import (
 // answers whenever they were built, so nodes need not agree on which ones exist.
 const (
 	maxPatternQueues = 2 * MaxBoardWaits
-	// A queue goes when this many changes more than the board has items went by without a claim:
-	// keeping it current has then cost more than building it again.
+	// A queue is dropped when it has had no claim for N + patternQueueIdle changes, where N is the number of the board's items.
+	// Keeping it current has then cost more than building it again.
 	patternQueueIdle = 4096
 	// Overlapping patterns hold an item several times. Together they may hold this many times the board's items.
 	patternQueueCopies = 8
@@ -34,8 +34,8 @@ type patternQueues struct {
 	swept     uint64 // the clock at the last sweep
 }
 
-// FirstMatching is the key of the most urgent item of a pattern behind a position that anybody may claim, or "". It
-// also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
+// FirstMatching is the key of the most urgent item of a pattern that anybody may claim, or "". It looks only at queue positions
+// above after. It also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
 func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
 	q := x.b.patternQueue(p)
 	return choose(q.ready.offers(x, nil, "", after, nil)), &q.counts
@@ -51,6 +51,7 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 	c.byPattern.meter = b.meter
 	q := &patternQueue{pattern: p, used: c.clock}
 	b.eachMatching(p, func(l *boardpb.Lease) { q.follow(b.sectionOf(l.Key, leaseinfo.Audience(l)), l, +1) })
+	// Earlier commands of the open commit have claimed these items, although their stored records still say that they are ready.
 	for _, l := range b.taken {
 		q.ready.follow(b.sectionOf(l.Key, leaseinfo.Audience(l)), l, -1)
 	}
@@ -88,7 +89,7 @@ func (c *patternQueues) sweep(b *board) {
 	}
 	all, items := c.all, leaseTable.on(b).len()
 	for _, q := range all {
-		if b.wanted.byPattern.get(q.pattern) != nil { // a claim waits for it, and may be served from it in any entry
+		if b.wanted.byPattern.get(q.pattern) != nil { // a waiting claim may need this queue at any time, so it counts as used
 			q.used = c.clock
 		}
 	}
@@ -101,7 +102,9 @@ func (c *patternQueues) sweep(b *board) {
 		}
 		c.add(q)
 	}
-	for _, q := range all[len(c.all):] { // otherwise the groups of fair rules would keep the dropped queues in memory
+	// The rest is dropped. Rules that make groups of items take turns have pointers into these queues (lanes), which would
+	// otherwise keep them in memory.
+	for _, q := range all[len(c.all):] {
 		q.ready.steered.Ascend("", func(_ string, s *section) bool { s.dropLanes(); return true })
 	}
 }
@@ -109,11 +112,11 @@ func (c *patternQueues) sweep(b *board) {
 // claimedPattern is the pattern of the last claim, which the next one mostly has too.
 type claimedPattern struct {
 	pattern Pattern
-	schema  *Schema // the one that spaces belong to; nil: they are not known
+	schema  *Schema // the schema that spaces were taken from, or nil if spaces is not filled in yet
 	spaces  []*Space
 }
 
-// ClaimPattern is ParsePattern for the pattern of a claim.
+// ClaimPattern is ParsePattern with a cache for the pattern of the last claim.
 func (x *Txn) ClaimPattern(text string) (p Pattern, why string) {
 	if last := x.s.claimed.pattern; text == last.text && text != "" {
 		return last, ""
@@ -123,7 +126,7 @@ func (x *Txn) ClaimPattern(text string) (p Pattern, why string) {
 	return p, why
 }
 
-// ClaimedSpaces are the leased namespaces that such a pattern meets. Callers must not change the list.
+// ClaimedSpaces are the leased namespaces that a claim's pattern overlaps. Callers must not change the list.
 func (x *Txn) ClaimedSpaces(p Pattern) []*Space {
 	last := &x.s.claimed
 	if last.pattern.text != p.text || last.schema != x.b.schema {

@@ -22,13 +22,16 @@ func (b *board) queueOf(space *Space) *readyQueue {
 	return b.queues[space.Number]
 }
 
-// sectionName is the assignee and the patterns of the rules, with a NUL before each pattern. It is "" for plain items.
+// sectionName identifies a section. Its text is the assignee and the patterns of the rules, with a NUL before each pattern. The
+// text is "" for the plain section.
 type sectionName struct {
 	text  string
 	rules []*ruleIndex
 }
 
 // section holds keys by priority and position.
+// A fair rule makes groups of items take turns. Under such a rule, the section also keeps a list of each group's items, called a
+// lane.
 type section struct {
 	rules      []*ruleIndex
 	byPriority []lineList // nil until the first item: most namespaces never have one
@@ -62,7 +65,7 @@ func (a queued) before(b queued) bool {
 // follow adds an item if it is ready, or with sign -1 takes it out.
 func (q *readyQueue) follow(in sectionName, l *boardpb.Lease, sign int) {
 	switch item := (queued{Priority(l), l.QueuePos, l.Key}); {
-	case item.pos == 0:
+	case item.pos == 0: // only a ready item has a position
 	case sign > 0:
 		q.add(in, item)
 	default:
@@ -110,7 +113,8 @@ func (q *readyQueue) remove(in sectionName, item queued) {
 // maxSkipped is how many items of one priority and section a claim may pass over.
 const maxSkipped = 64
 
-// first is the most urgent item behind a position. It passes over those that skip names, which may be nil.
+// first is the most urgent item whose position is above after. It passes over the keys for which skip returns true. skip may be
+// nil.
 func (s *section) first(after uint64, skip func(key string) bool) (item queued) {
 	for i := 0; i < len(s.byPriority) && item.pos == 0; i++ {
 		skipped := 0
@@ -127,6 +131,7 @@ func (s *section) first(after uint64, skip func(key string) bool) (item queued) 
 }
 
 // sectionsFor calls each for the sections, apart from the plain one, whose items are open to all or assigned to a principal.
+// The principal may carry marks that give its disk limits, and say that it takes items with files (see Claimant).
 func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
@@ -134,6 +139,7 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	q.sectionsWithDiskLimits(principal, each)
 	principal, _ = leaseinfo.CutDiskLimits(principal)
 	bare, takesFiles := strings.CutSuffix(principal, leaseinfo.WithFiles)
+	// The audiences are: anybody, this principal, anybody who takes files, and this principal if it takes files.
 	audiences := []string{"", bare, leaseinfo.WithFiles, principal}
 	if !takesFiles {
 		audiences = audiences[:2]
@@ -149,8 +155,8 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	}
 }
 
-// offers appends the candidates for the next claim of a principal: the first items, behind a position, of the sections
-// that it may take from.
+// offers appends the candidates for the next claim of a principal. Each section that the principal may take from offers its first
+// item with a position above after. A section under a fair rule also offers the first item of the group whose turn it is.
 func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
 	if q.plain.size > 0 && x.fitsBatch(nil) {
 		x.b.claimedLast = &q.plain
@@ -158,6 +164,7 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 	}
 	q.sectionsFor(principal, func(s *section) {
 		x.s.meter.spend(1)
+		// The section is skipped if one of its rules forbids one more grant or one more held lease.
 		if x.holdOf(s.rules, 1, 1).Why != "" {
 			return
 		}
@@ -169,7 +176,7 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 	return offers
 }
 
-// hold is the rule that keeps a principal from the ready items of a queue that has offered none.
+// hold tells which rule keeps a principal from the ready items of a queue. It is meant for a queue in which offers found no item.
 func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	if q.plain.size > 0 {
 		h = x.holdOf(nil, 1, 1)
@@ -192,12 +199,12 @@ func (q *readyQueue) regroup(b *board, p Pattern) {
 			continue
 		}
 		s.dropLanes()
-		// They had the same rules, and have all gained or lost the same one.
+		// The moving items had the same rules, and have all gained or lost the same one. So they all go to one section.
 		assignee, _, _ := strings.Cut(name, "\x00")
 		to := b.sectionOf(moving[0].key, assignee)
 		switch target := q.section(to); {
-		case to.text == name: // they have come here from an earlier section
-		case len(moving) == s.size && target.size == 0:
+		case to.text == name: // an earlier iteration has already moved them here
+		case len(moving) == s.size && target.size == 0: // the whole section moves
 			target.byPriority, target.size, s.byPriority, s.size = s.byPriority, s.size, nil, 0
 			q.steered.Delete(name)
 		default:
@@ -222,14 +229,14 @@ func (s *section) matching(p Pattern) (items []queued) {
 	return items
 }
 
-// NextQueued is the first ready item of a namespace behind a position; 0 is none. It serves feature level 1,
-// which has neither assignees nor rules. What this Txn staged does not show.
+// NextQueued is the first ready item of a namespace whose position is above after. pos is 0 if there is none. It serves feature
+// level 1, which has neither assignees nor rules. What this Txn staged does not show.
 func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
 	item := x.b.queueOf(s).plain.first(after, nil)
 	return item.pos, item.key
 }
 
-// CoversAll tells whether the queues and counts of the namespaces are those of the pattern.
+// CoversAll tells whether a pattern covers all keys of the namespaces, so that it can use their queues and counts as its own.
 func CoversAll(p Pattern, spaces []*Space) bool {
 	for _, s := range spaces {
 		if !p.Covers(s.Pattern) {
@@ -239,7 +246,7 @@ func CoversAll(p Pattern, spaces []*Space) bool {
 	return true
 }
 
-// queuesOf calls each for the queues that hold the ready items of a pattern, which meets these leased namespaces.
+// queuesOf calls each for the queues that hold the ready items of a pattern. spaces are the leased namespaces that it overlaps.
 func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
 	if !CoversAll(p, spaces) {
 		each(&x.b.patternQueue(p).ready)
@@ -250,13 +257,13 @@ func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
 	}
 }
 
-// FirstClaimable is the key of the next item of a pattern, behind a position, that a principal may claim
+// FirstClaimable is the key of the next item of a pattern, with a position above after, that a principal may claim
 // now, or "". The items that this Txn staged do not show, but its grants count against the rules.
 func (x *Txn) FirstClaimable(p Pattern, spaces []*Space, principal string, after uint64) string {
 	return x.FirstClaimableExcept(p, spaces, principal, after, nil)
 }
 
-// FirstClaimableExcept is FirstClaimable without the items that skip names. It gives up after a few dozen of them.
+// FirstClaimableExcept is FirstClaimable without the keys that skip is true for. It gives up after a few dozen of them.
 func (x *Txn) FirstClaimableExcept(p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
 	return x.chooseFrom(make([]offer, 0, 4), p, spaces, principal, after, skip)
 }
@@ -274,7 +281,8 @@ func (x *Txn) FirstClaimableWithStaged(p Pattern, spaces []*Space, principal str
 
 func (x *Txn) chooseFrom(offers []offer, p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
 	x.queuesOf(p, spaces, func(q *readyQueue) { offers = q.offers(x, offers, principal, after, skip) })
-	if len(offers) == 2 && offers[1].inTurn && offers[1].pos > 0 { // both are of one section, as usual
+	// Two such offers come from one section under a fair rule, which is the usual case. The group whose turn it is wins.
+	if len(offers) == 2 && offers[1].inTurn && offers[1].pos > 0 {
 		return offers[1].key
 	}
 	return choose(offers)

@@ -9,8 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A board counts the items that it removes, in a bounded number of groups of similar keys. A count for
-// a pattern is exact unless the pattern cuts through a group.
+// A board counts the items that it removes, in a bounded number of groups of similar keys. A group has the keys with one number
+// of segments and one prefix, or a single key if Whole is set. The count for a pattern is exact unless the pattern matches only a
+// part of a group.
 
 var removedTable = new(plainTable[*boardpb.Removed]) // constant: one record at most
 
@@ -30,12 +31,13 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 	}
 	for i, g := range v.Groups {
 		if g.DoneWallMs != 0 || g.CancelledWallMs != 0 {
-			e.u64(0) // no group has so few segments
+			e.u64(0) // a tag that cannot be mistaken for a group, since no group has 0 segments
 			e.u64(uint64(i))
 			e.i64(g.DoneWallMs)
 			e.i64(g.CancelledWallMs)
 		}
 	}
+	// For the same reason, the tags from here on are above MaxKeySegments.
 	for _, run := range v.Runs {
 		e.textField(MaxKeySegments+1, run.Pattern)
 		e.u64(run.Rev)
@@ -49,8 +51,9 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 	return e.sum()
 }
 
-// startCounting runs before a key is forgotten. A board without the record has either forgotten nothing,
-// or did so at a level that did not count.
+// startCounting runs before the board forgets a key. If it is the first such key, the counts will be complete, so it creates the
+// record without the flag Incomplete. A board that lacks the record has either forgotten nothing, or did so at a feature level
+// that kept no counts.
 func (x *Txn) startCounting() {
 	if x.AtLevel(Level3) && x.head.forgottenRev == 0 {
 		old, _ := lookup(x, removedTable, removedKey)
@@ -111,6 +114,7 @@ func withRemoved(groups []*boardpb.RemovedGroup, one *boardpb.RemovedGroup) []*b
 	if groups = slices.Insert(groups, at, one); len(groups) <= maxRemovedGroups {
 		return groups
 	}
+	// There is one group too many, so two or more neighbours are merged.
 	merged := closestPair(groups)
 	at = slices.IndexFunc(groups, func(g *boardpb.RemovedGroup) bool { return includes(merged, g) })
 	end := at
@@ -120,7 +124,7 @@ func withRemoved(groups []*boardpb.RemovedGroup, one *boardpb.RemovedGroup) []*b
 	return slices.Replace(groups, at, end, merged)
 }
 
-// closestPair is an empty group for the two neighbours that patterns are least likely to tell apart.
+// closestPair returns a new, empty group whose prefix covers the two neighbours that patterns are least likely to tell apart.
 func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
 	best, least := &boardpb.RemovedGroup{}, [3]int{MaxKeySegments + 1}
 	for i, g := range groups[1:] {
@@ -134,8 +138,10 @@ func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
 	return best
 }
 
-// lossOfMerging ranks a merge. It keeps namespaces apart for as long as it can, and then families of keys
-// such as run1-… and run2-…, large ones longer than small ones.
+// lossOfMerging returns the common prefix of two groups, and how much a merge would blur the counts. Losses compare element by
+// element. The first element is the number of segments that the prefix leaves open, which keeps namespaces apart for as long as
+// possible. The second is 1 if the merge joins families of keys, such as run1-… and run2-…. The third prefers small families to
+// large ones, and within a family it prefers a long common prefix.
 func lossOfMerging(a, b *boardpb.RemovedGroup) (prefix string, loss [3]int) {
 	n := 0
 	for n < min(len(a.Prefix), len(b.Prefix)) && a.Prefix[n] == b.Prefix[n] {
@@ -174,7 +180,7 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 
-// removed copies the counts into a fork. It ignores the fork's rev, because no fork reaches back before a removal.
+// removed copies the counts into a fork. It ignores the fork's rev, because no fork can be made at a rev before a removal.
 func (f *forking) removed() {
 	removedTable.walk(f.then, func(v *boardpb.Removed) bool { return f.carry("removed", v, 0) })
 }

@@ -8,7 +8,8 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file finds the items that may have used the result of another item, so that a retry of that item can mark or redo them.
+// This file finds the items that may have used the result of another item, so that a retry of that item can redo them or mark
+// them as outdated.
 
 func doneAfter(l *boardpb.Lease) []string {
 	if !isDone(l) {
@@ -17,7 +18,7 @@ func doneAfter(l *boardpb.Lease) []string {
 	return l.After
 }
 
-// followDoneAfter keeps the index from the entries of after to the done items that have them.
+// followDoneAfter updates the index that leads from a key or a pattern (an entry) to the done items that have it in their After.
 func (b *board) followDoneAfter(key string, old, l *boardpb.Lease) {
 	if slices.Equal(doneAfter(old), doneAfter(l)) {
 		return
@@ -36,7 +37,7 @@ type Waiters struct {
 	IsAfter bool
 	Link    lineage.Link
 	index   *links
-	behind  string
+	behind  string // the key that Next returned last
 }
 
 // Next returns the key of the next item, or "" at the end.
@@ -50,12 +51,14 @@ func (w *Waiters) Next() (key string) {
 	return key
 }
 
-// Rewound is the iterator at its start. It is equal for all items that its entry covers, so it can serve as a map key.
+// Rewound returns a copy of the iterator at its start. All items that match one entry of After get equal copies for that entry,
+// so the copy can serve as a map key.
 func (w *Waiters) Rewound() Waiters {
 	return Waiters{Head: w.Head, IsAfter: w.IsAfter, Link: w.Link, index: w.index}
 }
 
-// userIndex leads from sources to the items that come from them by one kind of link.
+// userIndex leads from a source, which is a key or a pattern, to the items that depend on it by one kind of link: they need it,
+// come after it, or were triggered by it.
 type userIndex struct {
 	*links
 	link lineage.Link
@@ -66,7 +69,7 @@ func (b *board) userIndexes() [5]userIndex {
 		{&b.followers, lineage.After}, {&b.doneFollowers, lineage.After}, {&b.lineage.triggered, lineage.Trigger}}
 }
 
-// WaitersOf lists iterators that together pass all done, held and triggered items which have l as a source. They may pass others too.
+// WaitersOf lists iterators that together yield all done, held and triggered items which have l as a source. They may yield others too.
 func (x *Txn) WaitersOf(l *boardpb.Lease) (walks []Waiters) {
 	for _, index := range x.b.userIndexes() {
 		if index.pairs.Len() == 0 {
@@ -78,6 +81,7 @@ func (x *Txn) WaitersOf(l *boardpb.Lease) (walks []Waiters) {
 		if index.has(l.Key) {
 			add(l.Key)
 		}
+		// A pattern that matches the key begins with a prefix of the key and a star, so each such prefix is looked up.
 		for n := 0; index.link == lineage.After && n <= len(l.Key); n++ {
 			index.headsUnder(l.Key[:n]+"*", func(entry string) {
 				if p, _ := ParsePattern(entry); Covers(p, l) {

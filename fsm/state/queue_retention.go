@@ -18,8 +18,8 @@ func (s *Space) retains() bool { return s.KeepDone > 0 || s.KeepDoneMs > 0 }
 // Retains tells whether any namespace removes done items by itself.
 func (s *Schema) Retains() bool { return len(s.retaining) > 0 }
 
-// expires tells whether the retention of the namespace applies to an item. It spares one whose
-// result another item is still going to need.
+// expires tells whether the retention of the namespace applies to an item. It does not while an unfinished item needs this one,
+// or while items that will need it have been announced but not posted.
 func (s *Space) expires(l *boardpb.Lease) bool {
 	if !s.retains() || !isDone(l) && !l.Cancelled {
 		return false
@@ -46,7 +46,7 @@ func (b *board) eachExpiring(each func(space *Space, items *stringSet)) {
 	}
 }
 
-// expiry is when a done item goes, if it is the oldest of count such items.
+// expiry is the board time at which a done item is removed, if it is the oldest of count such items. math.MaxInt64 means never.
 func (s *Space) expiry(l *boardpb.Lease, count int) int64 {
 	switch {
 	case s.KeepDone > 0 && count > int(s.KeepDone):
@@ -73,6 +73,7 @@ func (s *State) followRetention(b *board) {
 			next = Deadline{T: t, Board: b.name, Kind: DeadlineRetention}
 		}
 	})
+	// Some expired items were kept only for items that come after them, and those no longer wait. They are due at once.
 	if b.lineage.spared.unwanted.Len() > 0 && b.head.closedRev == 0 {
 		next = Deadline{T: overdue, Board: b.name, Kind: DeadlineRetention}
 	}
@@ -122,9 +123,9 @@ func (x *Txn) KeyBytes(key string) (n uint64) {
 	return n
 }
 
-// Remove forgets a key that nobody holds or needs, with all its history, and leaves no tombstone. It
-// returns the version that a tombstone would have had. The key's numbers raise the board's floors, so
-// none of them is given again.
+// Remove forgets a key that nobody holds or needs, with all its history, and leaves no tombstone. It returns the version that a
+// tombstone would have had. It raises the board's floors, above which the versions and generations of new keys begin, so that
+// none of the key's numbers is used again.
 func (x *Txn) Remove(key string) (version uint64) {
 	version = x.NextVersion(key)
 	if x.Key(key).Live() {
