@@ -9,9 +9,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// While an item is under review, a completion only offers its result. An ItemReview holds that offer, the notes of its
-// reviews, and the files of a failed attempt. A pointer is a small named value that stands for something outside the board.
-// Both count against the memory budget, but not against a board's cap. A change of either takes no rev.
+// This file stores two kinds of record. While an item is under review, a completion does not finish it, but only offers a result.
+// An ItemReview holds that offer, the notes of the item's reviews, and the files of a failed attempt. A Pointer is a small named
+// value that stands for something outside the board.
+//
+// Both kinds count against the memory budget, but not against the board's own size limit. Changing them does not advance the rev.
 
 var (
 	reviewTable  = new(plainTable[*boardpb.ItemReview]) // constant: by key
@@ -52,10 +54,11 @@ func pointerMemory(v *boardpb.Pointer) int {
 	if v == nil {
 		return 0
 	}
-	return recordMemory + int(allocated(uint64(len(v.Name)+len(v.Value)))) // the same whoever moves it
+	// The price leaves out who set the pointer, so it is the same for every writer.
+	return recordMemory + int(allocated(uint64(len(v.Name)+len(v.Value))))
 }
 
-// ReviewGrowth is how much more the reviews and pointers cost after this Txn.
+// ReviewGrowth is how much more memory the reviews and pointers cost after this Txn.
 func (x *Txn) ReviewGrowth() int {
 	if x.changed&(1<<reviewTable.position|1<<pointerTable.position) == 0 {
 		return 0
@@ -88,7 +91,8 @@ func (b *Board) ItemReview(key string) *boardpb.ItemReview {
 	return v
 }
 
-// UnderReview tells whether a generation is held, and its completions are offers.
+// UnderReview tells whether an item is held with this lease generation, and whether a completion would then only offer its
+// result.
 func (s *State) UnderReview(board, key string, generation uint64) bool {
 	b := s.boards[board]
 	if b == nil {
@@ -120,14 +124,15 @@ func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
 	}
 }
 
-// listedNotes are the notes of the attempts that a lease lists as ended, and that of the running generation.
+// listedNotes returns the notes that v should keep: those of the ended attempts that l still lists, and that of the attempt with
+// the generation running.
 func listedNotes(v *boardpb.ItemReview, l *boardpb.Lease, running uint64) []*boardpb.ReviewNote {
 	return slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool {
 		return n.Generation != running && !listsAttempt(l, n.Generation)
 	})
 }
 
-// trimReview drops the notes of the attempts that l no longer lists, or all of an item that is gone.
+// trimReview drops the notes of the attempts that l no longer lists. If the item is gone, it drops the whole record.
 func (x *Txn) trimReview(v *boardpb.ItemReview, l *boardpb.Lease, gone bool) {
 	if gone {
 		reviewTable.put(x, v.Key, nil, true)
@@ -161,8 +166,8 @@ func (x *Txn) PutPointer(v *boardpb.Pointer) {
 	}
 }
 
-// reviews copies the reviews into a fork. They have no history. If an item has moved on since the fork's rev, its offer
-// and the note of the attempt that ran then may tell of what the fork has not seen, so they stay behind.
+// reviews copies the reviews into a fork. The board keeps no earlier versions of them. If an item has changed since the fork's
+// rev, its offer and the note of the attempt that was running at that rev may describe later events. The fork gets neither.
 func (f *forking) reviews() {
 	reviewTable.walk(f.then, func(v *boardpb.ItemReview) bool {
 		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {

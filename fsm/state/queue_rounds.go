@@ -2,8 +2,8 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// Rounds says how often jobs have sent an item's result back since a person last retried it. This file encodes, prices
-// and checks that field of a lease.
+// Lease.Rounds says how often the jobs of other items have sent this item's result back to be redone, since a person last retried
+// the item. This file encodes and checks that field, and says how much memory it counts for.
 
 const roundsTag = 56 // the number of the field in a Lease
 
@@ -23,7 +23,8 @@ func (r *reader) rounds() *boardpb.Rounds {
 	return &boardpb.Rounds{Count: r.u32(), SinceWallMs: r.i64(), Reviewer: r.str()}
 }
 
-// roundsMemory is the price of the reviewer's key in a lease, which may be nil, and in so many of its earlier states.
+// roundsMemory is what the memory budget counts for Rounds.Reviewer, the key of the item whose job last sent the result back. It
+// counts once for l, which may be nil, and once for each earlier state of that lease.
 func roundsMemory(l *boardpb.Lease, earlierStates int) int {
 	return len(l.GetRounds().GetReviewer()) * (1 + earlierStates)
 }

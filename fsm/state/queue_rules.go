@@ -7,8 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A queue rule governs the grants of the keys that its pattern matches. It changes no item, so pausing a queue
-// is one small record. What runs under a rule is derived from the leases.
+// A queue rule decides when the keys that match its pattern may be granted to claims. It changes no item, so pausing a queue
+// writes only one small record. The number of items that run under a rule is not stored, but derived from the leases.
 
 var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: by pattern
 
@@ -35,7 +35,7 @@ func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 	return e.sum()
 }
 
-// CloneRule shares the rate, the grants and the budgets, which nobody changes in place.
+// CloneRule copies a rule. The copy shares the rate, the grants and the budgets with r, because nobody changes those in place.
 func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
 		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets}
@@ -44,12 +44,12 @@ func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 // ruleIndex is what a board derives for one rule.
 type ruleIndex struct {
 	pattern Pattern
-	alone   sectionName // the section of the unassigned items that no other rule matches
+	alone   sectionName // the section of the ready queue for this rule's unassigned items that no other rule matches
 	counts  ruleCounts
-	staged  ruleCounts // what the Txn adds to them
-	touched bool       // it is in Txn.rules
+	staged  ruleCounts // what the open Txn adds to counts
+	touched bool       // the open Txn has listed this rule in Txn.rules
 
-	groups  map[string]*turnGroup // by name; nil unless the rule is fair
+	groups  map[string]*turnGroup // the groups of keys that take turns, by name; nil unless the rule is fair
 	groupAt int                   // the offset in a key at which the name of its group begins
 	recent  *turnGroup            // the group that was asked for last: a claim asks several times
 }
@@ -65,16 +65,16 @@ func (c *ruleCounts) add(l *boardpb.Lease, sign int) {
 	}
 }
 
-// rulesOf lists the rules of a key by their patterns. Callers must not change the list.
+// rulesOf lists the rules that match a key, sorted by pattern. Callers must not change the list.
 func (b *board) rulesOf(key string) (rules []*ruleIndex) {
 	if b.rules.empty() || IsLock(key) {
 		return nil
-	} else if key == b.ruledKey {
+	} else if key == b.ruledKey { // the previous call asked for the same key
 		return b.ruledBy
 	}
 	b.rules.matching(key, func(r *ruleIndex) {
 		if rules == nil {
-			rules = r.alone.rules
+			rules = r.alone.rules // a ready-made list of only r, which saves an allocation
 		} else {
 			rules = append(slices.Clip(rules), r)
 		}
@@ -86,6 +86,7 @@ func (b *board) rulesOf(key string) (rules []*ruleIndex) {
 	return rules
 }
 
+// sectionOf names the section of the ready queue for an item. The items of one section have the same assignee and the same rules.
 func (b *board) sectionOf(key, assignee string) sectionName {
 	name := sectionName{assignee, b.rulesOf(key)}
 	if assignee == "" && len(name.rules) == 1 {
@@ -107,12 +108,13 @@ func (b *board) addRule(pattern string) *ruleIndex {
 	return r
 }
 
-// indexRules begins a recount, which then counts each lease for its rules.
+// indexRules rebuilds the index of the rules, with zero counts. It is the start of a recount, which then adds each lease to the
+// counts of its rules.
 func (b *board) indexRules() {
 	b.rules, b.fairRules = patternMap[*ruleIndex]{}, 0
 	b.budgets = tableMemory(b, ruleTable, func(r *boardpb.QueueRule) int { return len(r.Budgets) })
 	ruleTable.on(b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
-		if _, why := ParsePattern(pattern); why == "" { // a forged file is refused later
+		if _, why := ParsePattern(pattern); why == "" { // only a forged file has a bad pattern, and a later check refuses it
 			if r := b.addRule(pattern); rec.newest().Fair {
 				b.recountTurns(r)
 			}
@@ -121,7 +123,8 @@ func (b *board) indexRules() {
 	})
 }
 
-// countForRule counts the leases of a new rule. It decodes only the held and delayed ones, whose status does not tell whether they are posted.
+// countForRule counts the leases under a new rule. It decodes only the held and the delayed leases, because their status alone
+// does not tell whether they belong to posted items.
 func (b *board) countForRule(r *ruleIndex) {
 	prefix := r.pattern.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[storedLease]) bool {
@@ -145,6 +148,8 @@ func (x *Txn) commitRules(at uint64) {
 		old, existed := ruleTable.on(b).get(ch.key)
 		x.s.followRate(b, old, ch.v)
 		b.budgets += len(ch.v.GetBudgets()) - len(old.GetBudgets())
+		// The indexes stay as they are unless the rule is added, is removed, or has its fairness switched. The first comparison
+		// holds when an existing rule stays, and when a rule that never existed is dropped.
 		if existed != ch.drop && old.GetFair() == ch.v.GetFair() {
 			continue
 		}
@@ -180,8 +185,8 @@ func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	return sum
 }
 
-// rules gives a fork the newest rules, as it gets the newest settings. It has granted nothing yet, but what
-// was spent stays spent.
+// rules gives a fork the newest rules, just as it gets the newest settings. The fork starts with no grants against its rates, but
+// what was spent from the budgets stays spent.
 func (f *forking) rules() {
 	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
 		r = withBudgets(r, forkSpending)
@@ -249,7 +254,7 @@ func (x *Txn) touchRule(r *ruleIndex) {
 	}
 }
 
-// countForRules follows a staged change of a lease.
+// countForRules updates the staged counts of a key's rules when its lease changes from old to l.
 func (x *Txn) countForRules(old, l *boardpb.Lease) {
 	if x.b.rules.empty() || isHeld(old) == isHeld(l) && old.Pending() == l.Pending() {
 		return
@@ -284,7 +289,8 @@ func patternOf(r *boardpb.QueueRule) Pattern {
 	return p
 }
 
-// FinishedRules lists the finishing rules that this Txn has left without a pending or owed item.
+// FinishedRules lists the rules whose queues have ended in this Txn. Such a rule is marked Finishing, none of its items is
+// pending, and no trigger has yet to post one.
 func (x *Txn) FinishedRules() (finished []Pattern) {
 	for _, r := range x.rules {
 		if r.counts.pending+r.staged.pending == 0 && x.Rule(r.pattern.text).GetFinishing() && x.OwedItems(r.pattern) == 0 {

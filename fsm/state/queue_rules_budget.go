@@ -9,11 +9,12 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A budget limits what the jobs under a queue rule may spend, such as money or tokens. This file adds their reports to the
-// sums, and decides when a budget holds items back. The rule stores the sums itself, so they outlive the items.
-// QueueBudget in board.proto says what counts.
+// A budget limits what the jobs under a queue rule may spend, such as money or tokens. A job reports its spending as a count,
+// which is a named running total. This file adds those reports to the budgets of the same name, and decides when a budget holds
+// items back. The rule itself stores the sums, so they outlive the items. QueueBudget in board.proto says what is included.
 
-const recentEnded = 1024 // at this many attempts, those so far lose half their weight in Spending.ended_cost
+// When Spending.Ended reaches recentEnded, it and EndedCost are halved, so that older attempts weigh less in the mean cost.
+const recentEnded = 1024
 
 func (x *Txn) hasBudget(r *ruleIndex) bool { return len(x.Rule(r.pattern.text).GetBudgets()) > 0 }
 
@@ -41,11 +42,13 @@ func withBudgets(r *boardpb.QueueRule, change func(*boardpb.Spending)) *boardpb.
 	return r
 }
 
+// changeBudgets applies change to each budget of each rule that matches a key, and stages the changed rules.
 func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.Spending)) {
 	for _, index := range x.b.rulesOf(key) {
 		if old := x.Rule(index.pattern.text); len(old.GetBudgets()) > 0 {
 			r := withBudgets(old, func(s *boardpb.Spending) { change(old.Pattern, s) })
 			x.touchRule(index)
+			// If the rule now stops all grants, or no longer does, that may change which items a later stage has to wait for.
 			if ruleTable.put(x, r.Pattern, r, false); r.Stops() != old.Stops() {
 				x.RecheckFeeders()
 			}
@@ -53,8 +56,9 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 	}
 }
 
-// Spend adds the rise of an attempt's total, from before to c, to the budgets of its key. It returns the total that now
-// stands. first says that the item had no count of this name yet.
+// Spend records that an attempt's total for a count has risen from before to c.Value, in each budget of that name over the key.
+// It returns the total that the caller should store. p describes the attempt, and first says that the item had no count of this
+// name yet.
 func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before float64, first bool) (total float64) {
 	counts := func(s *boardpb.Spending) bool { return s.Budget.Name == c.Name }
 	if !slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool { return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), counts) }) {
@@ -71,6 +75,7 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		if all := x.s.cluster.Leaderships; planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs { // the bug: a new leader counts from zero
 			s.Spent = nil
 		}
+		// An attempt without an ending is still running. All code below this block handles a report that comes after the end.
 		if addRise(s, x.T(), before, c.Value); p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
 			s.RunningCost += c.Value - before
 			return
@@ -79,17 +84,19 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		if x.AtLevel(Level6) {
 			priceLateReport(s, before, c.Value, completed)
 		}
-		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; { // endSpending has counted it, as a job that cost nothing
-		case seen && first:
+		// seen means that the attempt completed while this budget existed. endSpending has then already counted it in Ended.
+		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; {
+		case seen && first: // the job no longer lacks a report
 			s.Unreported -= min(s.Unreported-s.UnreportedLost, 1)
-		case !seen && before == 0 && c.Value > 0:
+		case !seen && before == 0 && c.Value > 0: // the attempt is not in Ended yet, and now has a cost
 			s.Ended++
 		}
 	})
 	return c.Value
 }
 
-// endSpending moves what an attempt has reported into the mean cost, if this change of a lease ends one.
+// endSpending runs when a lease changes from old to l. If that ends an attempt, it moves what the attempt has reported from the
+// running cost of each budget into the mean cost of ended attempts.
 func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	if !isHeld(old) || isHeld(l) || !x.underBudget(l.Key) {
 		return
@@ -97,6 +104,7 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	if x.AtLevel(Level6) && x.isLost(old, l.EndedBy) {
 		x.chargeLost(old)
 	}
+	// ending names the worker's session and the board time. The items of a batch end together, so they have the same one.
 	item, ending := x.ItemCounts(l.Key), old.Loop+"@"+strconv.FormatInt(x.T(), 10)
 	totals, completed := totalsOf(item, old.Generation), l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 	reported := slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation })
@@ -107,11 +115,12 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 			cost = totals[i].Value
 		} else if i >= 0 && x.reusesWork(old) { // an earlier attempt has reported what that work cost
 			return
-		} else if completed && s.LastEnding != ending { // the first item of a batch may report for all
+		} else if completed && s.LastEnding != ending { // a batch counts once, as its first item may report for all
 			s.Unreported++
 		}
 		paidByBatch := x.AtLevel(Level6) && x.batchHasReported(log, s.Budget.Name)
-		if !completed && cost == 0 && !paidByBatch { // or an outage would make jobs seem free
+		// A failed attempt that cost nothing stays out of the mean. Otherwise an outage would make jobs seem free.
+		if !completed && cost == 0 && !paidByBatch {
 			return
 		}
 		if x.AtLevel(Level6) {
@@ -125,18 +134,23 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	})
 }
 
-// reusesWork tells that an attempt may need no paid call, because it lands or stores earlier work, or resumes from steps.
+// reusesWork tells whether an attempt may need no paid call. That is so if it only has to merge or store work that an earlier
+// attempt finished, or if it resumes from saved steps.
 func (x *Txn) reusesWork(held *boardpb.Lease) bool {
 	resumes := x.AtLevel(Level6) && x.HasSteps(held.Key)
 	return resumes || x.ItemReview(held.Key) != nil || held.FinishedOn != ""
 }
 
-// budgetHold is the part of Hold that one budget decides.
+// budgetHold tells whether one budget holds back a grant that would add so many leases. It does if it is spent, or if what is
+// left is reserved for running jobs.
 func (r RuleState) budgetHold(s *boardpb.Spending, leases int) Hold {
-	const rounding = 1 + 1e-9 // of the estimate, which must not let one more job start when the rest is just enough
+	// The factor keeps a rounding error in the estimate from starting one more job when the rest of the budget is just enough for
+	// those that run.
+	const rounding = 1 + 1e-9
 	switch {
 	case s.IsSpent():
 		h := Hold{Why: boardpb.FieldBudget, Rule: r.QueueRule, Budget: s}
+		// Find when enough of the oldest spending will have left the window. Until stays 0 if time does not help.
 		for rest := (&boardpb.Spending{Budget: s.Budget, Spent: s.Spent}); rest.IsSpent() && !rest.Stops(); rest.Spent = rest.Spent[1:] {
 			h.Until = rest.Spent[0].TMs + s.Budget.PerMs
 		}
@@ -167,8 +181,8 @@ func (x *Txn) fitsBatch(rules []*ruleIndex) bool {
 	return !lacks(own, rules) && !lacks(rules, own)
 }
 
-// forkSpending adapts the copy of a budget to a fork, which has no leases and no records of lost attempts. Its revs
-// may begin below those at which the source has charged.
+// forkSpending adapts the copy of a budget to a fork, which has no leases and no records of lost attempts. It clears the revs at
+// which lost attempts were charged, because the fork's own revs may begin below them.
 func forkSpending(s *boardpb.Spending) {
 	s.RunningCost, s.FirstLostRev = 0, 0
 	s.Spent = slices.Clone(s.Spent)
@@ -187,7 +201,8 @@ func withoutBudgets(level5 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.Sna
 		return r
 	}
 	rule := CloneRule(without(level5, old))
-	if len(old.Budgets) > 0 && !rule.Paused { // or the restored queue would spend without a limit
+	// A rule that loses its budgets is paused. Otherwise the restored queue would spend without a limit.
+	if len(old.Budgets) > 0 && !rule.Paused {
 		rule.Paused, rule.Reason = true, "it had a budget, which its backup could not hold"
 	}
 	if !hasEffect(rule) {

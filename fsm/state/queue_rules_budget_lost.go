@@ -10,10 +10,12 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job that crashes or reaches its time limit has probably spent something, and had no chance to say so. Its attempt is
-// called lost. Each budget charges its estimate for such an attempt, or else counts it as unreported. A record in the
-// table of logs lets a late report undo that, whatever has become of the item.
+// A job that crashes or reaches its time limit has probably spent something, and had no chance to report it. Its attempt is
+// called lost. A budget that has an estimate per job charges that estimate for a lost attempt. Any other budget counts the
+// attempt as unreported. A record in the table of attempt logs lists these charges, so that a late report can undo them, whatever
+// has become of the item.
 
+// lostSuffix follows the id of an attempt's log to make the id of that record.
 const lostSuffix = "l"
 
 // isLost tells whether a held lease ends by a crash or a time limit while its job runs.
@@ -24,11 +26,13 @@ func (x *Txn) isLost(held *boardpb.Lease, cause boardpb.EndedBy) bool {
 		cutShort := kind == boardpb.FailureKind_FAILURE_KIND_CRASH || kind == boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT
 		return cutShort && !x.onlyLands(held)
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED, boardpb.EndedBy_ENDED_BY_TAKEOVER, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		// An unconfirmed lease went to a waiting claim whose caller has not answered since, so no job is known to have started.
 		return !leaseinfo.IsUnconfirmed(held) && !x.onlyLands(held)
 	}
 	return false
 }
 
+// failOf finds the Fail for a key in a command, which is either that Fail itself or a transaction that contains it.
 func failOf(c *boardpb.Command, key string) *boardpb.Fail {
 	for _, op := range c.GetTxn().GetOps() {
 		if op.GetFail().GetKey() == key {
@@ -38,8 +42,9 @@ func failOf(c *boardpb.Command, key string) *boardpb.Fail {
 	return c.GetFail()
 }
 
-// onlyLands tells that the work of a held item is finished, so that its attempt spends nothing more. An offer shows that,
-// because a worker drops the offer before it starts another job.
+// onlyLands tells whether the work on a held item is finished and only has to be stored or merged, so that the attempt spends
+// nothing more. A result that is offered for review shows this, because a worker withdraws the offer before it starts another
+// job.
 func (x *Txn) onlyLands(held *boardpb.Lease) bool {
 	v := x.ItemReview(held.Key)
 	betweenJobs := v.GetRefundIfLost() && v.Generation == held.Generation
@@ -92,8 +97,8 @@ func (x *Txn) chargeLost(held *boardpb.Lease) {
 	}
 }
 
-// ReplaceEstimates takes back what the budgets have charged for the lack of a report that has now been stored, from
-// its own attempt and from the others of its batch.
+// ReplaceEstimates runs when the report o has been stored. It takes back what the budgets have charged for lack of that report,
+// both for the attempt that reports and for the other attempts of its batch.
 func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 	index := &x.b.logs.lost
 	if index.byAge.Len() == 0 {
@@ -104,6 +109,7 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 	}
 	id := logID(o.Key, o.Generation)
 	if v, _ := lookup(x, logTable, id+lostSuffix); v != nil {
+		// SharesKey names the first item of the attempt's batch. The record may learn it only from this report.
 		if v.SharesKey == "" && o.SharesKey != "" {
 			v = proto.CloneOf(v)
 			v.SharesKey, v.SharesGeneration = o.SharesKey, o.SharesGeneration
@@ -120,7 +126,7 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 		}
 		return true
 	})
-	// The index lacks the items that have named their batch earlier in this command.
+	// The index shows only committed records. So look also at those that were linked to this batch earlier in this command.
 	for _, ch := range logTable.staged(x).list {
 		if v := ch.v; v.GetLost() != nil && v.SharesKey == o.Key && v.SharesGeneration == o.Generation {
 			x.undoCharges(v, reports)
@@ -149,6 +155,8 @@ func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bo
 	}
 }
 
+// undoCharge takes back a charge that was made at a rev. A charge without an amount stands for an unreported attempt. If its rev
+// is before FirstLostRev, it was counted by a budget that has since been removed, and not by s.
 func undoCharge(s *boardpb.Spending, c *boardpb.BudgetCharge, rev uint64) {
 	if c.Amount > 0 {
 		removeEstimate(s, c.Amount, rev)
@@ -165,6 +173,7 @@ type lostIndex struct {
 	byBatch stringMap // its keys begin with the id of the log of the batch's first item
 }
 
+// follow adds a record to the index, or with sign -1 takes it out.
 func (in *lostIndex) follow(v *boardpb.AttemptLog, sign int) {
 	in.memory += sign * (logMemory + 4*(len(v.Key)+len(v.SharesKey)))
 	for _, c := range v.Lost.Charges {

@@ -12,10 +12,11 @@ import (
 
 const nanosPerUnit = 1_000_000_000
 
-// exactAmount has nine decimals. Either part may be negative.
+// exactAmount is a number with nine decimals. Either field may be negative.
 type exactAmount struct{ units, nanos int64 }
 
-// amountBetween rounds the totals and not their difference, so a sum does not depend on how often an attempt reports.
+// amountBetween is to minus from. It rounds the two totals and not their difference, so a sum does not depend on how often an
+// attempt reports.
 func amountBetween(from, to float64) exactAmount {
 	fromUnits, fromNanos := fixedPoint(from)
 	units, nanos := fixedPoint(to)
@@ -27,8 +28,9 @@ func fixedPoint(n float64) (units, nanos int64) {
 	return int64(whole), int64(math.Round(fraction * nanosPerUnit))
 }
 
+// addedTo returns the sum of a and a stored amount. The sum is never below zero, and its units are capped.
 func (a exactAmount) addedTo(units uint64, nanos uint32) (uint64, uint32) {
-	n := a.nanos + int64(nanos) + nanosPerUnit // it borrows a unit
+	n := a.nanos + int64(nanos) + nanosPerUnit // borrow a unit so that n is not negative; the next line repays it
 	u := a.units + int64(units) - 1 + n/nanosPerUnit
 	if u < 0 {
 		return 0, 0
@@ -67,8 +69,8 @@ func addEstimate(s *boardpb.Spending, t int64, rev uint64) {
 	changeEstimate(part, amountBetween(0, s.PerJob))
 }
 
-// removeEstimate takes back what was added at a rev. It finds no part if that has left the window, or if the budget
-// was removed and set again.
+// removeEstimate takes back an estimate that was added at a rev. It does nothing if the part with that estimate has left the
+// window, or if the budget was removed and set again.
 func removeEstimate(s *boardpb.Spending, amount float64, rev uint64) {
 	for i, part := range slices.Backward(s.Spent) {
 		if part.FirstEstimateRev > 0 && part.FirstEstimateRev <= rev {

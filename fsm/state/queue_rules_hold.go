@@ -22,10 +22,11 @@ type Hold struct {
 	Why    string // boardpb.FieldPaused, FieldRunningLimit, FieldRateLimit, or a field of budgets
 	Rule   *boardpb.QueueRule
 	Until  int64             // the board time at which a window allows more grants
-	Budget *boardpb.Spending // the one that is spent or reserved
+	Budget *boardpb.Spending // the budget that is spent, or reserved for running jobs
 }
 
-// Hold is the one place that decides whether a rule allows so many grants, which add so many leases.
+// Hold is the one place that decides whether a rule allows a number of grants now. leases is how many of those grants add a
+// lease: a takeover of a held key adds none.
 func (r RuleState) Hold(grants, leases int) (h Hold) {
 	h = r.holdWithoutBudgets(grants, leases)
 	for _, s := range r.GetBudgets() {
@@ -90,8 +91,8 @@ func (x *Txn) holdOf(rules []*ruleIndex, grants, leases int) (h Hold) {
 // HoldOn is what keeps a free key from being granted now.
 func (x *Txn) HoldOn(key string) Hold { return x.holdOf(x.b.rulesOf(key), 1, 1) }
 
-// HoldOnAll is HoldOn for keys that are granted together, and also names one that is held back. A key that is
-// held already adds no lease, because its grant is a takeover.
+// HoldOnAll is HoldOn for keys that are granted together. If there is a hold, it also returns a key that is held back. A key that
+// somebody holds already adds no lease, because its grant is a takeover.
 func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
 	for _, key = range keys {
 		for _, r := range x.b.rulesOf(key) {
@@ -122,8 +123,8 @@ func (b *Board) HoldOn(key string) (h Hold) {
 	return h
 }
 
-// EasedRules lists the patterns of the rules that allow more after this Txn than before, as far as a waiting claim may
-// profit from that.
+// EasedRules lists the patterns of the rules that allow more grants after this Txn than before. It lists only those that a
+// waiting claim may profit from.
 func (x *Txn) EasedRules() (eased []Pattern) {
 	if len(x.rules) == 0 || waitTable.on(x.b).len() == 0 {
 		return nil
@@ -133,7 +134,9 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
 		opened := before.Hold(1, 1).Why != "" && after.Hold(1, 1).Why == ""
 		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
-		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease) // a claim of several keys, or a takeover
+		// opened covers only claims of one free key. A waiting claim of several keys or for a takeover (see isUneven) may fit
+		// after any change of the rule, or after any lease has ended.
+		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease)
 		if (opened || mayFitNow) && x.awaited(r.pattern) {
 			eased = append(eased, r.pattern)
 		}
@@ -141,12 +144,13 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 	return eased
 }
 
-// AsIfFull runs f as if the rules with these patterns, which this Txn has eased, had reached their running limits,
-// and had reserved the rest of their budgets.
+// AsIfFull runs f as if the rules with these patterns had reached their running limits, and had reserved the rest of their
+// budgets. The caller passes rules that this Txn has eased, to keep the new room for claims that are already waiting.
 func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 	fill := func(sign int) {
 		for _, p := range patterns {
 			r := x.Rule(p.text)
+			// Pretend that more jobs run: enough to reach the limit, and under a budget MaxRate more, as a very large number.
 			x.b.rules.get(p).staged.running += sign * (int(r.GetMaxRunning()) + MaxRate*min(1, len(r.GetBudgets())))
 		}
 	}

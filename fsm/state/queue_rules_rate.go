@@ -7,9 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A rate is a sliding window. Its rule records the grants of the window, so a new leader knows them. To keep that
-// record small, the window has rateSlots slots, and all grants of a slot count as made with its last one.
-// That can only delay a grant, by one slot at most. The window of a budget works in the same way.
+// A rate limits the grants within a sliding window of time. The rule records the grants of the window, so a new leader knows
+// them. To keep that record small, the window is divided into rateSlots time slots, and all grants in a slot count as made at the
+// time of the last one. That can only delay a grant, by one slot at most. The window of a budget works in the same way.
 const rateSlots = 32
 
 // oldestGrantEnd is when the oldest grants of a rule stop counting, or 0 if it has none.
@@ -73,7 +73,8 @@ func (x *Txn) SlideWindow(pattern string) {
 	}
 }
 
-// SlideWindows is SlideWindow for all rules, so that a claim need not wait behind other deadlines.
+// SlideWindows is SlideWindow for all rules. A claim then need not wait until the board has handled other deadlines and reaches
+// those of the windows.
 func (x *Txn) SlideWindows() {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
 		x.SlideWindow(pattern)
@@ -91,7 +92,8 @@ func (x *Txn) ForgetGrants() {
 	})
 }
 
-// followRate moves the deadline of a rule's windows. Nobody renews it, so no grace delays it.
+// followRate runs when a rule changes from old to r. It moves the deadline at which the rule's windows next slide. The grace
+// period after an election does not delay this deadline, because no client has to renew it.
 func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
 	if t := nextSlide(old); t > 0 {
 		d := Deadline{t, b.name, DeadlineRate, old.Pattern}
@@ -113,7 +115,7 @@ func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
 // should tick right then, because a queue falls short of its rate by as long as that tick is late.
 func (v *View) RateDeadline() int64 { return v.rateDeadline }
 
-// anyRateUsedUp tells whether time alone will let claims through.
+// anyRateUsedUp tells whether some rule holds claims back only until its window slides, so that time alone will let them through.
 func (x *Txn) anyRateUsedUp() (found bool) {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
 		found = RuleState{QueueRule: x.Rule(pattern)}.Hold(1, 0).Until > 0

@@ -2,11 +2,13 @@ package state
 
 import "sort"
 
-// A sample of the ready items takes from each line, which is the items of one priority in one section of the queue. It has
-// the first sampledHead items of the line, and sampledRest more that are spread over its rest.
+// The ready queue is divided into sections, by assignee and rules. Within a section, the items of one priority form a line, in
+// the order of their queue positions. A sample takes the first sampledHead items of each line, and sampledRest more that are
+// spread evenly over the positions of the remainder.
 const sampledHead, sampledRest = 64, 32
 
-// SampleClaimable calls each for a bounded sample of the items that FirstClaimable chooses from. The last one of a line is among them.
+// SampleClaimable calls each for a bounded sample of the items that FirstClaimable chooses from. The sample includes the last
+// item of each line. It leaves out the items at queue positions up to after.
 func (x *Txn) SampleClaimable(p Pattern, spaces []*Space, principal string, after uint64, each func(key string)) {
 	sample := func(s *section) {
 		if x.holdOf(s.rules, 1, 1).Why == "" {
@@ -21,7 +23,9 @@ func (x *Txn) SampleClaimable(p Pattern, spaces []*Space, principal string, afte
 	})
 }
 
+// sample calls each for the sample of one line, from the positions between after and end.
 func (c *lineList) sample(after, end uint64, each func(key string)) {
+	// from returns the first item at or behind a position. If there is none, the result has the position 0.
 	from := func(pos uint64) (first inLine) {
 		c.Ascend(inLine{pos: pos}, func(item inLine) bool { first = item; return false })
 		return first
@@ -33,6 +37,7 @@ func (c *lineList) sample(after, end uint64, each func(key string)) {
 		}
 		each(item.key)
 	}
+	// rest is the distance from the last item that was taken to the last item of the line.
 	rest := uint64(sort.Search(int(end-after), func(n int) bool { return from(after+1+uint64(n)).pos == 0 }))
 	for i := range uint64(sampledRest) {
 		each(from(after + rest*(i+1)/sampledRest).key)

@@ -19,7 +19,8 @@ type publishedStatuses [5]*packedMap
 
 const triedSlot, diskSlot = 3, 4
 
-// Retrying tells whether an item is unfinished after an earlier attempt that did not end in a wait.
+// Retrying tells whether an item is unfinished after an earlier attempt. It is false if the last attempt ended only because its
+// job began to wait, for other items or for the clock.
 func Retrying(l *boardpb.Lease) bool {
 	if len(l.GetPrevious()) > 0 && leaseinfo.Suspension(l.Previous[0]) != "" {
 		return false
@@ -85,7 +86,8 @@ func (x *statusIndex) publish() (out publishedStatuses) {
 	return out
 }
 
-// ItemsWithStatus is PeekLeases for one status. For held, parked and delayed items it looks at no others.
+// ItemsWithStatus calls each for the items with one status, from a key on. It reuses one message for all, so each must copy what
+// it keeps. Held, parked and delayed items come from the index, unless b shows an earlier rev or one execution.
 func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key string, l *boardpb.Lease) bool) {
 	peek := peeking(each, false)
 	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
@@ -95,8 +97,8 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	}
 }
 
-// TriedItems is PeekLeases for the items that are parked, being retried or often sent back, and looks at no others.
-// It always shows the present.
+// TriedItems is like ItemsWithStatus, for the items that are parked, being retried or often sent back. It looks at no others, and
+// always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, peeking(each, false))
@@ -113,7 +115,8 @@ func (b *Board) RetryingKeys(from string, each func(key string) bool) {
 	}
 }
 
-// CountStatuses counts the items under a prefix whose keys pass a test. It decodes no record, so it leaves Assigned out.
+// CountStatuses counts the items under a prefix whose keys pass a test. It decodes no record, so it does not fill in the count
+// Assigned.
 func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
 	c := new(boardpb.NamespaceCounts)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
@@ -131,6 +134,7 @@ func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boa
 func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each func(*boardpb.Lease) bool) {
 	prefix, peek := p.Prefix(), peeking(func(_ string, l *boardpb.Lease) bool { return each(l) }, false)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
+		// A literal pattern matches only one key, so the walk then ends after the first record.
 		if wanted != nil && !wanted(l.status()) || !p.Match(key) {
 			return !p.Literal() && strings.HasPrefix(key, prefix)
 		}
@@ -138,7 +142,7 @@ func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each
 	})
 }
 
-// ExpiredLeases is PeekLeases for the free leases under a prefix that ran out. It decodes no others.
+// ExpiredLeases is like ItemsWithStatus, for the leases under a prefix that are free because they ran out. It decodes no others.
 func (b *Board) ExpiredLeases(prefix string, each func(key string, l *boardpb.Lease) bool) {
 	peek := peeking(each, false)
 	b.packedLeases(prefix, func(key string, l *packed) bool {

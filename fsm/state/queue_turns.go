@@ -7,10 +7,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Under a fair rule, groups of keys take turns at being claimed. A key's group is the segment in which the rule's pattern
-// has its first star. A group has a record only while it has a ready item. The record says since when the group waits:
-// since its last grant, or else since its first item became ready. The rest follows from the leases. A group without a
-// record, as in a fork of an earlier rev, has waited longest.
+// Under a fair rule, groups of keys take turns at being claimed. A key's group is named by the segment in which the rule's
+// pattern has its first star: under jobs/*, the key jobs/a/1 is in the group a.
+//
+// A group has a stored record only while it has a ready item. The record says since when the group has been waiting: since its
+// last grant, or else since its first item became ready. Everything else is derived from the leases. A group without a record, as
+// in a fork of an earlier rev, counts as having waited longest.
 
 var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: by id
 
@@ -25,8 +27,8 @@ func (f *forking) turns() {
 	turnTable.walk(f.then, func(v *boardpb.GroupTurn) bool { return f.carry("group_turn", v, 0) })
 }
 
-// turnGroup is a group with ready or running items. A Txn changes it at once, so that the claim inside a completion
-// sees what the completion did. Discard undoes that.
+// turnGroup is a group with ready or running items. A Txn changes it at once instead of staging the change, so that a claim in
+// the same command as a completion sees what the completion did. discardTurns undoes the change if the Txn does not commit.
 type turnGroup struct {
 	id string // of its record
 	standing
@@ -34,14 +36,14 @@ type turnGroup struct {
 	touched   bool // it is in Txn.turns
 	rule      *ruleIndex
 	lanes     []lane                      // its ready items, by section of the queue
-	room      [1]lane                     // the memory for lanes: most groups have one, and a claim then follows no pointer to it
-	record    *summed[*boardpb.GroupTurn] // its stored record if that is known, which saves a grant the search
+	room      [1]lane                     // backs lanes while it has one element, which saves a claim a pointer
+	record    *summed[*boardpb.GroupTurn] // its stored record if known, so that a grant need not look it up
 }
 
 // standing is what decides when it is a group's turn.
 type standing struct {
 	running, ready int32
-	since          uint64 // a queue position
+	since          uint64 // when the group began to wait, as a queue position; these only rise
 }
 
 func (s *standing) count(l *boardpb.Lease, sign int32) {
@@ -68,7 +70,7 @@ func (r *ruleIndex) groupOf(key string) *turnGroup {
 	return r.recent
 }
 
-// countForTurns follows a staged change of a lease.
+// countForTurns updates the groups of a key when a Txn changes its lease from old to l.
 func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 	if x.b.fairRules == 0 {
 		return
@@ -87,6 +89,7 @@ func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 		}
 		next := g.standing
 		next.count(old, -1)
+		// The group begins to wait anew when it gets a grant, or its first ready item.
 		if next.count(l, +1); isHeld(l) || g.ready == 0 && next.ready > 0 {
 			next.since = x.takeQueuePos()
 		}
@@ -103,8 +106,10 @@ func (x *Txn) commitTurns(at uint64) {
 	}
 }
 
+// storeTurn writes the record of a group straight into the table, or drops it if the group has no ready item.
 func (x *Txn) storeTurn(at uint64, g *turnGroup) {
 	t := turnTable.on(x.b)
+	// The table caches its last lookup in t.last. Filling that cache saves the search below.
 	if g.record != nil {
 		t.last.key, t.last.record = g.id, g.record
 	}
@@ -118,7 +123,8 @@ func (x *Txn) storeTurn(at uint64, g *turnGroup) {
 	g.record = t.last.record
 }
 
-// discardTurns also runs after a commit, and forgets the groups that have nothing left.
+// discardTurns puts the groups back as they were last committed, and forgets those without ready or running items. It also runs
+// after a commit.
 func (x *Txn) discardTurns() {
 	for _, g := range x.turns {
 		g.move(g.committed)
@@ -131,7 +137,8 @@ func (x *Txn) discardTurns() {
 	x.turns = x.turns[:0]
 }
 
-// countGroups makes a rule fair. It lists the groups with ready items, each as waiting since its oldest one.
+// countGroups makes a rule fair, and counts the items of its groups. It returns the groups with ready items. Each is marked as
+// waiting since the queue position of its oldest ready item.
 func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
 	b.fairRules++
 	r.groups, r.groupAt = map[string]*turnGroup{}, strings.LastIndexByte(r.pattern.Prefix(), '/')+1
@@ -157,7 +164,8 @@ func (b *board) recountTurns(r *ruleIndex) {
 	}
 }
 
-// switchTurns begins or ends the turns under a rule. The caller regroups the queues.
+// switchTurns makes a rule fair if it is not, and otherwise ends its fairness and drops the records of its groups. The caller
+// must then regroup the queues.
 func (x *Txn) switchTurns(at uint64, r *ruleIndex) {
 	if !r.fair() {
 		for _, g := range x.b.countGroups(r) {

@@ -11,6 +11,7 @@ func (x *Txn) FairGroup(key string) (prefix string) {
 	}
 	for _, r := range x.b.rulesOf(key) {
 		if r.fair() {
+			// All candidates are prefixes of the same key, so max picks the longest.
 			prefix = max(prefix, groupPrefix(r.pattern, key))
 		}
 	}

@@ -2,12 +2,16 @@ package state
 
 import "slices"
 
-// Under a fair rule, groups of keys take turns (see queue_turns.go). This file chooses the next item: it comes from the
-// group with the fewest running items, and among those from the one that has waited longest.
+// Under a fair rule, groups of keys take turns (see queue_turns.go). This file chooses the next item: it comes from the group
+// with the fewest running items, and among those from the one that has waited longest.
+//
+// The ready queue is divided into sections. The items of one section have the same assignee and the same rules.
 
-// lane holds the ready items of one group in one section of the queue. So a section under a fair rule holds its items
-// a second time. Its first claim builds the lanes, which give the same answers whenever they were built. Only the
-// innermost fair rule needs them, because all items of the section are in one group of each rule further out.
+// lane holds the ready items of one group in one section. A section under a fair rule thus holds each item twice: in its own
+// order, and in a lane. The first claim on a section builds its lanes, and the time of that affects no answer.
+//
+// Fair rules may be nested. Only the innermost one needs lanes, because each rule further out has all items of the section in one
+// group.
 type lane struct {
 	section *section
 	items   queuedList
@@ -34,6 +38,7 @@ func (a turn) Before(b turn) bool {
 
 func (a queued) Before(b queued) bool { return a.before(b) }
 
+// move gives a group a new standing, and with it a new place among the groups in each of its sections.
 func (g *turnGroup) move(to standing) {
 	from := g.turn()
 	if g.standing = to; from != g.turn() {
@@ -48,8 +53,9 @@ func (g *turnGroup) move(to standing) {
 func (s *section) lane(g *turnGroup) *lane {
 	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
 	if i < 0 {
+		// Append a lane, whose index becomes i.
 		if i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s}); i > 0 {
-			clear(g.room[:]) // the lanes have moved out
+			clear(g.room[:]) // room backs only a single lane, so append has copied the lanes elsewhere
 		}
 		s.turns.Set(g.turn())
 	}
@@ -91,7 +97,9 @@ func (s *section) dropLanes() {
 	s.fair, s.turns = nil, turnList{}
 }
 
-// firstInTurn is section.first within the group whose turn it is. A group whose items are passed over gives way to the next.
+// firstInTurn returns the first item of the group whose turn it is, or the zero item. It ignores the queue positions up to after,
+// and passes over the keys that skip accepts. If that leaves a group nothing, it tries the next group. It gives up on a group
+// after maxSkipped items, and altogether after maxSkipped such groups.
 func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item queued) {
 	groups := 0
 	s.turns.Scan(func(t turn) bool {
@@ -111,15 +119,16 @@ func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item qu
 	return item
 }
 
-// offer is an item that a claim may get, with its rules from the outermost one in.
+// offer is an item that a section puts forward for a claim, with its rules from the outermost one in.
 type offer struct {
 	queued
 	rules  []*ruleIndex
-	inTurn bool // its section has chosen it among the groups
+	inTurn bool // its section has already taken it from the group whose turn it is
 }
 
-// choose takes the most urgent offer. If that is under a fair rule, it chooses again within the group whose turn it is.
-// So a rule decides which of its items goes, but not whether they go before the items outside it.
+// choose returns the key of the most urgent offer. But if that offer is under a fair rule, it finds the group whose turn it is,
+// and chooses again among the offers of that group. So a rule decides which of its own items is granted, but not whether they
+// come before the items outside it.
 func choose(offers []offer) string {
 	var first offer
 	for _, o := range offers {

@@ -7,9 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Most items are posted, claimed once and done, and their three states say nearly the same. One folded
-// record then stands for all three: a few numbers of the earlier states, and the done state without what
-// it says twice. Its digest is the sum of the three.
+// Most items are posted, claimed once and done. Their leases then have three states (ready, held and done) that say nearly the
+// same. One folded record stands for all three. It holds a few numbers from the two earlier states, and then the done state
+// without the fields that repeat others. Its digest is the sum of the digests of the three states.
 //
 // A record is folded only if unfolding it gives the earlier states back byte for byte. So no answer,
 // digest or snapshot depends on which records are folded.
@@ -47,8 +47,9 @@ func (p *packed) readFolded() (r reader, was beforeDone) {
 	return r, was
 }
 
-// readDone reads the done state. The record has the ref of the result in the place of the key if that ref
-// begins with the key, and leaves out a sole attempt that the other fields describe.
+// readDone reads the done state, and restores two things that fold has left out. If the ref of the result has the form
+// key@version, the record holds that ref in the place of the key. And the record has no entry for the item's only attempt if the
+// other fields of the lease describe it fully.
 func (p *packed) readDone(l *boardpb.Lease, room *attemptRoom) beforeDone {
 	r, was := p.readFolded()
 	r.attempts = room
@@ -102,11 +103,12 @@ func mayFold(l *boardpb.Lease) bool {
 	return isDoneAtOnce && len(l.Needs)+len(l.After) == 0 && !strings.Contains(l.Key, "@") // readDone takes a key with @ for a ref
 }
 
-// fold makes one record of the three states of an item, or returns nil. done has passed mayFold, held is the
-// message of past[1], and sum is the digest of all three.
+// fold makes one record of the three states of an item, or returns nil if they cannot be folded. past holds the ready and the
+// held state, and held is past[1] decoded. done must have passed mayFold, and sum is the digest of all three.
 func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *packed {
 	was := beforeDone{past[0].Rev, held.Rev, done.HeartbeatTMs - held.HeartbeatTMs, done.ExpiresTMs - held.ExpiresTMs, held.MaxAttempts, held.TimeLimitMs}
 	var l boardpb.Lease
+	// gives tells whether l, as it is now, encodes to exactly the bytes of p.
 	gives := func(p *packed) bool {
 		e.writeLease("", &l)
 		return p.large() == nil && bytes.Equal(e.written(), p.text())
@@ -136,7 +138,8 @@ func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *pack
 	return e.pack(header)
 }
 
-// eachFolded reads the three states of a folded record into l, the newest first, and calls each with their places.
+// eachFolded reads the three states of a folded record into l, the newest first. After each state it calls each, with 2 for done,
+// 1 for held and 0 for ready.
 func (p *packed) eachFolded(l *boardpb.Lease, room *attemptRoom, each func(i int)) {
 	was := p.readDone(l, room)
 	each(2)
@@ -163,7 +166,8 @@ func (x *exporter) putFolded(p *packed) bool {
 	var l boardpb.Lease
 	p.eachFolded(&l, &x.attempts, func(i int) {
 		x.enc.writeLease("", &l)
-		if x.pages == nil { // a message shares the bytes that it was read from
+		// Without pages, the export makes messages that keep pointing into these bytes, so the buffer must not be reused.
+		if x.pages == nil {
 			x.unfolded[i] = nil
 		}
 		x.unfolded[i] = append(x.unfolded[i][:0], x.enc.written()...)

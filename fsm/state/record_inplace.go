@@ -1,8 +1,9 @@
 package state
 
-// Nearly every command changes the record of its loop, which is its client's session. Every completion also changes the
-// usage of its namespace. The same records change many times in one log entry. So each gets one message for the entry,
-// which commits change in place, and hashing it is put off until somebody asks for the digest of the state.
+// Nearly every command changes the record of its loop, which is its client's session. Every completion also changes the usage
+// record of its namespace. One log entry may hold many commands, so the same records change many times in it. Such a record
+// therefore gets one new value for the whole log entry, and each commit changes that value in place. Hashing the value is put off
+// until somebody asks for the digest of the state.
 
 // unhashed is a record whose newest value is in no digest yet. It has the zero Sum meanwhile.
 type unhashed[T any] struct {
@@ -10,10 +11,12 @@ type unhashed[T any] struct {
 	record *summed[*T]
 }
 
-// changeInPlace returns the message that a record has for this log entry, which the caller must fill.
+// changeInPlace returns the value that a record has for the log entry with the index at. The caller must fill it in. The record
+// is added to putOff, the list of records that have yet to be hashed.
 func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, putOff *[]unhashed[T]) *T {
 	t := of.on(x.b)
 	known, v := t.find(key) != nil, t.unshown(at, key)
+	// This is the first change in this log entry. The new version and its value share one allocation.
 	if v == nil {
 		both := new(struct {
 			link  version[*T]
@@ -23,6 +26,7 @@ func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, put
 		v = &both.link
 		t.link(key, v)
 	}
+	// Take the record out of the digest and list it, unless that was done before: it then existed, and has the zero Sum.
 	if r := t.find(key); !known || r.sum != (Sum{}) {
 		x.account(r.sum, Sum{})
 		r.sum, *putOff = Sum{}, append(*putOff, unhashed[T]{x.b, r})

@@ -17,13 +17,14 @@ type packed struct {
 	sum     Sum
 	Rev     uint64
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
-	size    uint32 // of the bytes; 0: this is the header of a value of the type large or apart
+	size    uint32 // of the bytes; 0 if this header is embedded in a struct large or apart (see below)
 
 	Deleted, Appended, First bool
-	lists                    uint8 // which lists of an entry are not empty; a fifth bool would make every record larger
+	lists                    uint8 // holds the bits below; separate bools would make every record larger
 }
 
 const (
+	// These are the bits of packed.lists. The first two say that an entry has citations, and that it has attachments.
 	listsCites = 1 << iota
 	listsFiles
 	isApart      // the value is in the store of large values
@@ -33,7 +34,7 @@ const (
 
 const packedHeader = unsafe.Sizeof(packed{})
 
-// pack keeps the record that the encoder has just written.
+// pack copies the record that the encoder has just written into a new packed with this header.
 func (e *encoder) pack(header packed) *packed {
 	text := e.written()
 	words := make([]uint64, (int(packedHeader)+len(text)+7)/8) // words align the header
@@ -56,8 +57,9 @@ func sharedString(b []byte) string {
 	return unsafe.String(&b[0], len(b))
 }
 
-// large is an entry or a lease that stays a message. The states of a lease then share their long lists,
-// a fork shares its source's large values, and a name that somebody keeps does not pin a large record.
+// large is an entry or a lease that is too big to pack, and so stays a protobuf message. That has three benefits: the states of a
+// lease share their long lists, a fork shares large values with its source, and a string that somebody keeps from the record does
+// not keep all of it in memory.
 type large struct {
 	packed
 	entry *boardpb.Entry
@@ -124,7 +126,7 @@ func (e *encoder) forked(board string, p *packed) *packed {
 	return e.packEntry(board, &v)
 }
 
-// textOf is text for a record of any size. It holds until the encoder writes again.
+// textOf returns the encoded bytes of any record, even a large or an apart one. They are valid until the encoder writes again.
 func (e *encoder) textOf(p *packed) []byte {
 	switch l := p.large(); {
 	case p.apart() != nil:
@@ -182,7 +184,8 @@ func (e *encoder) packKept(board string, v *boardpb.Kept) *packed {
 	return e.pack(packed{sum: e.kept(board, v)})
 }
 
-// key is the first field of each kind of record but a folded one. The caller must copy it in order to keep it.
+// key returns the key of a record, which is its first field. It does not work for a folded record (see record_folded.go). The
+// caller must copy the string in order to keep it.
 func (p *packed) key() string {
 	if l := p.large(); l != nil {
 		return cmp.Or(l.entry.GetKey(), l.lease.GetKey())
@@ -191,13 +194,13 @@ func (p *packed) key() string {
 	return r.str()
 }
 
-// author is that of an entry. The caller must copy it in order to keep it.
+// author returns the author of an entry. The caller must copy the string in order to keep it.
 func (p *packed) author() string {
 	if l := p.large(); l != nil {
 		return l.entry.Author
 	}
 	r := p.entryReader()
-	_, _, _, _ = r.bytes(), r.u64(), r.bytes(), r.flag()
+	_, _, _, _ = r.bytes(), r.u64(), r.bytes(), r.flag() // skip the fields before the author
 	return r.str()
 }
 
@@ -227,7 +230,7 @@ func (p *packed) leaseState() boardpb.LeaseState {
 	return boardpb.LeaseState(r.u64())
 }
 
-// entryBytes is EntryBytes.
+// entryBytes is what EntryBytes returns for the whole entry, but does not load the value.
 func (p *packed) entryBytes() uint64 {
 	var e boardpb.Entry
 	length := p.readHeader(&e)

@@ -2,9 +2,10 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// Each grant of a lease has a higher generation than the one before, which fences the earlier holders. A restore or a
-// recovery goes back to an older state, so it could grant a generation again that some worker still holds. To prevent
-// that, each restore lifts the board's future generations into a new range of RestoredGenerations numbers.
+// Each grant of a lease has a higher generation than the one before, so that the board can refuse writes by earlier holders. The
+// restore of a board, or the recovery of a lost cluster, goes back to an older state. It could therefore grant a generation again
+// that some worker still holds. To prevent that, each restore lifts the board's future generations into a new range of
+// RestoredGenerations numbers.
 
 // missedRestores is how many ranges a recovery skips. The lost cluster may have restored boards after the state that
 // survived, and up to this many such restores cannot make a generation be granted twice.
@@ -27,10 +28,11 @@ func (x *Txn) Reincarnate(incarnation string) {
 	x.head.incarnation, x.head.restores = incarnation, x.s.cluster.Restores
 }
 
-// liftedGeneration is the floor for generations that restores and recoveries have set. The floor of a recovery also covers
-// boards that are made later, because the lost cluster may have had one of the same name.
+// liftedGeneration is the floor that restores and recoveries have set for this board's generations. The floor of a recovery also
+// covers boards that are made later, because the lost cluster may have had a board of the same name.
 func (x *Txn) liftedGeneration() uint64 {
 	floor := x.head.restores * RestoredGenerations
+	// Each recovery raises the count above missedRestores, so a cluster with a lower count was never recovered.
 	if x.s.cluster.Restores > missedRestores && x.AtLevel(Level2) {
 		return max(floor, x.s.boards[ClusterBoard].head.generationFloor)
 	}

@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on. Board time is a
-// clock of each cluster's own, so a restored deadline would mean nothing without it.
+// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on. Each cluster has its own
+// clock for board time, so a restored deadline would mean nothing without the shift. by is the amount to add, and now is this
+// cluster's board time.
 type timeShift struct{ by, now int64 }
 
 // shiftFrom relates the board times of the two clusters through wall time. The newest event of the saved board has both times.
@@ -20,7 +21,8 @@ func (s *State) shiftFrom(saved *Board) timeShift {
 	return timeShift{by: s.T() - elapsed - newest.TMs, now: s.T()}
 }
 
-// deadline shifts a deadline, and keeps it at most mostMs ahead. 0 stands for none, so one that passed long ago becomes 1.
+// deadline shifts a deadline, and keeps it at most mostMs ahead. 0 means no deadline, so a deadline that passed long ago becomes
+// 1.
 func (c timeShift) deadline(t, mostMs int64) int64 {
 	if t == 0 {
 		return 0
@@ -28,10 +30,10 @@ func (c timeShift) deadline(t, mostMs int64) int64 {
 	return max(1, min(t+c.by, c.now+mostMs))
 }
 
-// past shifts a time that has passed. Board time has no room for what happened before this cluster began.
+// past shifts a time that has passed. Board time is never negative, so a time before this cluster began becomes 0.
 func (c timeShift) past(t int64) int64 { return max(0, min(t+c.by, c.now)) }
 
-// apply shifts the times of a record from which the board will still decide something.
+// apply shifts those times in a record on which later decisions of the board depend.
 func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Lease: // earlier states too, since a fork can go back to them
@@ -40,7 +42,8 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 		v.AttemptLog = proto.CloneOf(v.AttemptLog)
 		v.AttemptLog.RetryTMs = c.deadline(v.AttemptLog.RetryTMs, MaxDelayMs)
 		v.AttemptLog.KeepsOutputTMs = c.deadline(v.AttemptLog.KeepsOutputTMs, MaxDelayMs)
-	case *boardpb.SnapshotRecord_Trigger: // workers get the whole time to come back
+	// A trigger on stalls starts its clock again, so workers get its whole period to come back after the restore.
+	case *boardpb.SnapshotRecord_Trigger:
 		if v.Trigger = proto.CloneOf(v.Trigger); v.Trigger.Stall != nil {
 			v.Trigger.Stall.CheckTMs, v.Trigger.Stall.EndedTMs = c.now+v.Trigger.StalledForMs, 0
 			if n := v.Trigger.Stall.Notices; n != nil {
@@ -70,6 +73,7 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Usage:
 		v.Usage = proto.CloneOf(v.Usage)
 		for _, list := range v.Usage.Backlogs {
+			// A backlog that is not fully posted yet has a different longest lifetime than a complete one.
 			if max(list.Offset, list.Sent) < list.Total {
 				list.UntilTMs = c.deadline(list.UntilTMs, BacklogIdleMs)
 			} else {

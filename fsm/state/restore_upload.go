@@ -19,10 +19,14 @@ import (
 // and texts that the states of a lease or a phase share in memory, so it can be many times as large as its board. From
 // feature level 4 on, the cluster therefore stores an upload in a compact form.
 //
-// Each stored part holds the records that end in it. A record is a list of pieces and then a 0. A piece is 2n and
-// n bytes, or 2n+1 and the offset of n bytes in the record before; all numbers are uvarints. Part 0, the carry, holds the
-// last whole record as it came, and behind it the beginning of the next one. The memory budget counts these bytes and the
-// digest covers them, so this form is a rule of the log, which a compression library could not promise to keep.
+// In that form, each stored part holds the records that end in it. A record is a list of pieces and then a 0. All numbers are
+// uvarints. A piece is either the number 2n followed by n literal bytes, or the number 2n+1 followed by the offset at which the
+// previous record has the n bytes.
+//
+// Part 0 is called the carry. It holds the last whole record as it was sent, and behind it the beginning of the next record.
+//
+// The memory budget counts the stored bytes and the digest covers them, so all nodes must produce exactly the same bytes. A
+// compression library could not promise that.
 const (
 	carryPart        = 0
 	maxRecordBytes   = 8 << 20
@@ -31,14 +35,15 @@ const (
 
 var errLongRecord = errors.New("it has a record of more than 8 MiB")
 
-// storedPart is a part, without its data if that is in the store.
+// storedPart is a part of an upload. If apart is set, the data is not in the message but in the store of large values.
 type storedPart struct {
 	*boardpb.RestorePart
 	apart *values.Ref
 }
 
 func (s *State) storePart(p *boardpb.RestorePart) storedPart {
-	if p.Part == carryPart || !s.storeTakes(len(p.Data)) { // the next part replaces the carry
+	// The carry always stays in memory, because the next part replaces it.
+	if p.Part == carryPart || !s.storeTakes(len(p.Data)) {
 		return storedPart{RestorePart: p}
 	}
 	return storedPart{partWithData(p, nil), s.values.Put(p.Data)}
@@ -103,7 +108,8 @@ func (x *Txn) AddPart(o *boardpb.RestorePart) error {
 	return nil
 }
 
-// compactPart gives a part its compact form, and returns the next contents of part 0.
+// compactPart gives the part p its compact form. last is the part before it, and carried is the data of the carry. It returns the
+// data of the next carry.
 func compactPart(p, last *boardpb.RestorePart, carried []byte) (rest []byte, err error) {
 	sum, stream := sha256.Sum256(p.Data), slices.Concat(carried, p.Data)
 	p.DataSha256, p.BookkeepingBytes = sum[:], last.GetBookkeepingBytes()
@@ -123,6 +129,7 @@ func compactPart(p, last *boardpb.RestorePart, carried []byte) (rest []byte, err
 		} else {
 			out = appendLiteral(out, record)
 		}
+		// A 0 ends the record, which becomes the previous one for the next round.
 		if out, before = append(out, 0), record; kind != contentRecord {
 			p.BookkeepingBytes += uint64(len(out) - from)
 		}
@@ -143,15 +150,15 @@ func firstRecord(stream []byte) []byte {
 type uploadedKind int
 
 const (
-	contentRecord     uploadedKind = iota // the memory budget counts its bytes
-	bookkeepingRecord                     // it may have more bytes than it counts for
-	sharingRecord                         // the same, and it shares most of them with the record before
+	contentRecord     uploadedKind = iota // once restored, it counts against the memory budget with all its bytes
+	bookkeepingRecord                     // it may have more bytes in the backup than it counts for once restored
+	sharingRecord                         // a bookkeeping record that shares most of its bytes with the record before
 )
 
 // span is a range of bytes of a record.
 type span struct{ from, to int }
 
-// contentsOf finds the message that an encoded SnapshotRecord holds. It takes any bytes, which are judged later.
+// contentsOf finds the message that an encoded SnapshotRecord holds. It accepts any bytes, because the restore checks them later.
 func contentsOf(record []byte) (kind uploadedKind, fields span) {
 	_, width := binary.Uvarint(record)
 	eachField(record, span{width, len(record)}, func(field span) {
@@ -260,7 +267,8 @@ func (r *lazyReader) Read(to []byte) (int, error) {
 	return n, err
 }
 
-// lastRecords goes from the reader of one part to that of the next.
+// lastRecords holds the two records that were decoded last. The readers of all parts share it, because the first record of a part
+// may refer to the last one of the part before.
 type lastRecords struct{ before, record []byte }
 
 // compactReader undoes compactPart, one record at a time.

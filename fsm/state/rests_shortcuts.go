@@ -6,13 +6,16 @@ import (
 )
 
 const (
-	shortcutWork = 128 // the links that a shortcut must save
+	shortcutWork = 128 // a shortcut is stored only if it saves following at least this many links
 	maxShortcuts = 4096
 )
 
-// shortcuts is a cache for the readers that look for the invalidated records which a record rests on. All Views of a board
-// that have the same invalidations share it. Without it, each stage of a long pipeline would walk through all stages
-// before it. What a version was made from never changes, so a shortcut stays true, even when its sources are removed.
+// shortcuts is a cache for readers. A record rests on the records that it was made from, directly or not, and a reader has to
+// find the invalidated ones among those. A shortcut is the remembered answer for one record. Without the cache, each stage of a
+// long pipeline would walk through all stages before it.
+//
+// All Views of a board that have the same invalidations share one cache. What a version was made from never changes, so a
+// shortcut stays true even when its sources are removed.
 type shortcuts struct {
 	byRef atomic.Pointer[map[string]*resting] // neither the map nor its values change
 }
@@ -36,6 +39,7 @@ func (s *shortcuts) add(found map[string]*resting) {
 	s.byRef.Store(new(found))
 }
 
+// publishShortcuts returns the cache for a new View. It makes one only if the board has invalidations, which markTable holds.
 func (b *board) publishShortcuts() *shortcuts {
 	index := &b.lineage.ancestry
 	if index.shortcuts == nil && markTable.on(b).len() > 0 {

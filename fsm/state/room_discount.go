@@ -5,9 +5,9 @@ import (
 	"raftboard/internal/fsm/values"
 )
 
-// The memory budget counts fixed prices for records (see room_memory.go), and a cluster with a disk budget has lower ones.
-// Its large values lie on disk, so the generous prices of an item would otherwise decide how many items fit.
-// These are rules of feature level 6.
+// The memory budget counts a fixed number of bytes for each record, called its price (see room_memory.go). A cluster with a disk
+// budget has lower prices. Such a cluster keeps its large values on disk, so the generous usual price of an item would otherwise
+// be what limits the number of items. These are rules of feature level 6.
 const (
 	referenceMemory = 160  // a large value: its place in the file, and the runtime's record that frees that place
 	partMemory      = 2048 // a part of an upload, whose data stays in memory only if it is short
@@ -23,19 +23,20 @@ const (
 	textCopies        = 4
 	maxDoneDiscount   = doneDiscount + 2*doneStateDiscount + resultDiscount
 
-	// With longer names than this, those states may be messages instead, which cost more than the usual price.
+	// If the names in a lease (see nameBytes) are longer than this, its states may be too large to be packed as bytes. They then
+	// stay protobuf messages, which cost more than the usual price.
 	longNamesBytes  = 192
 	longNamesMemory = 1024
 
 	retrySurcharge = 128 // on retryMemory, because the discount on events leaves such a state no margin
 )
 
-// leaseTotals is what the leases of a board add up to under a disk budget. A board maintains it without a disk budget too,
-// so that a change of the prices needs no walk.
+// leaseTotals sums the discounts and surcharges of a board's leases under a disk budget. A board maintains it without a disk
+// budget too, so that a change of the prices needs no walk over the leases.
 type leaseTotals struct {
 	discount     int
 	surcharge    int // for long names, and for states with several attempts
-	lostDiscount int // the discounts that items have lost by being sent back, which the cluster never refuses
+	lostDiscount int // the discounts that items have lost by being retried; a full cluster never refuses that
 	lastStates   int // earlier states that the leases keep even when the cluster has used a budget up
 }
 
@@ -45,7 +46,7 @@ func (t *leaseTotals) follow(rec storedLease, l *boardpb.Lease, sign int) {
 	t.lastStates += sign * states
 	t.surcharge += sign * retrySurcharge * retriedStates(rec, l)
 	switch isDoneAtOnce := isDone(l) && len(l.Previous) == 1; {
-	case !l.GetPosted():
+	case !l.GetPosted(): // not an item, so it has no discount
 	case isDoneAtOnce && nameBytes(l) > longNamesBytes:
 		t.surcharge += sign * longNamesMemory
 	case isDoneAtOnce:
@@ -59,7 +60,7 @@ func nameBytes(l *boardpb.Lease) int {
 	return len(l.Key) + len(l.Owner) + len(l.Loop) + len(l.Assignee) + len(l.Poster) + len(l.Execution)
 }
 
-// discountOfDone is that of a done item with one attempt, and so many earlier states.
+// discountOfDone is the discount of an item that was done at its first attempt, and whose lease keeps so many earlier states.
 func discountOfDone(l *boardpb.Lease, states int) int {
 	attempt := l.Previous[0]
 	lists := textBytes(l.Needs) + textBytes(l.After) + textBytes(attempt.PartialRefs) + textBytes(attempt.OutdatedRefs)
@@ -71,7 +72,8 @@ func discountOfDone(l *boardpb.Lease, states int) int {
 	return max(0, discount)
 }
 
-// discount is how much less the records of a board cost under a disk budget, beside their live bytes.
+// discount is how much less the records of a board cost under a disk budget. It leaves out their live bytes, which are the bytes
+// that count against the board's size limit. unfinished is the number of unfinished items.
 func (b *board) discount(unfinished uint64) uint64 {
 	return uint64(b.leaseTotals.discount) + unfinishedDiscount*unfinished + eventDiscount*(b.changes.len()+b.notes.len())
 }
@@ -99,8 +101,9 @@ type loadProgress struct {
 	resident uint64 // the sum of residentBytes so far
 }
 
-// knownLiveBytes leaves out what a board that is being loaded still lacks. Its head does not say how much of that is
-// large values, and a restore must neither refuse those nor run out of memory with others.
+// knownLiveBytes is the live bytes of a board. Under a disk budget, it counts only what has arrived so far of a board that is
+// being loaded. The board's head has the full total, but does not say how much of the missing rest is large values. Counting that
+// rest as memory could refuse a restore that fits, and counting nothing could let it run out of memory.
 func (s *State) knownLiveBytes(b *board) uint64 {
 	if b.loading.underWay && s.hasDiskBudget() {
 		return b.loading.resident + b.head.large.Bytes
@@ -108,8 +111,8 @@ func (s *State) knownLiveBytes(b *board) uint64 {
 	return b.head.liveBytes
 }
 
-// residentBytes is at most what a record adds to the live bytes that stay in memory under a disk budget.
-// loadLease adds those of leases.
+// residentBytes is how many of a record's live bytes stay in memory under a disk budget, or fewer. It returns 0 for a lease,
+// because loadLease counts those.
 func residentBytes(r *boardpb.SnapshotRecord) uint64 {
 	beside := func(value []byte, all uint64) uint64 {
 		if len(value) > values.LargeBytes {

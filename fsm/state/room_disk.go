@@ -6,17 +6,20 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// From feature level 6 on, a cluster whose members all keep large values on disk has a disk budget. It bounds the live
-// bytes of all boards and of an upload, and the memory budget then counts only a reference for each large value.
+// From feature level 6 on, a cluster whose members all keep large values on disk has a disk budget. It bounds the stored contents
+// ("live bytes") of all boards, together with the upload of a restore. The memory budget then counts only a reference for each
+// large value.
 
 // SafeDiskBudget is the largest disk budget that the volume of a member, which may be nil, is sure to hold.
 func SafeDiskBudget(n *boardpb.Node) uint64 {
 	return n.GetVolumeBytes() / uint64(max(n.GetVolumeCopies(), 1))
 }
 
-// DiskBudgetOf derives the disk budget from the cluster's record. Smallest is the member whose volume holds the least.
-// Without a disk budget Bytes is 0, and Smallest is a member that has reported its memory but no volume, or nil.
-// A new member that has reported neither changes nothing, even if it has replaced all others.
+// DiskBudgetOf derives the disk budget from the cluster's record. In the result, Smallest is the member whose volume holds the
+// least. If there is no disk budget, Bytes is 0, and Smallest is nil or a member that has reported its memory but no volume.
+//
+// A new member that has reported neither size changes nothing. If such members have replaced all others, the volumes of the
+// removed members still decide.
 func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	b := Budget{Source: boardpb.BudgetFromNone}
 	if c.Level < Level6 {
@@ -26,9 +29,10 @@ func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	aMemberHasTold := slices.ContainsFunc(c.Nodes, func(n *boardpb.Node) bool { return !n.Removed && hasTold(n) })
 	for _, n := range c.Nodes {
 		switch {
-		case !hasTold(n):
+		case !hasTold(n): // skip a member that has reported nothing
+		// Skip a removed member, unless it has a volume and no current member has reported yet.
 		case n.Removed && (aMemberHasTold || n.VolumeBytes == 0):
-		case n.VolumeBytes == 0:
+		case n.VolumeBytes == 0: // this member keeps no values on disk, so there is no disk budget
 			b.Smallest = n
 			return b
 		case b.Smallest == nil || SafeDiskBudget(n) < SafeDiskBudget(b.Smallest):
@@ -36,7 +40,7 @@ func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 		}
 	}
 	switch safe, memory := SafeDiskBudget(b.Smallest), BudgetOf(c).Bytes; {
-	case b.Smallest == nil:
+	case b.Smallest == nil: // no member has reported a volume, so there is no disk budget
 	case c.DiskBudgetBytes > 0:
 		b.Bytes, b.Source = c.DiskBudgetBytes, boardpb.BudgetFromOperator
 	case safe < memory:
@@ -65,7 +69,8 @@ func (s *State) followDiskBudget() {
 	}
 }
 
-// diskLoad is how far so many bytes, of which a part is exempt from the reserve, go into the disk budget.
+// diskLoad tells whether so many bytes fit the disk budget, or how far they go into the reserve, which is a margin beyond the
+// budget. exempt is the part of them that does not count against the reserve.
 func (s *State) diskLoad(bytes, exempt uint64) load {
 	if !s.hasDiskBudget() {
 		return withinBudget
@@ -78,8 +83,8 @@ func (x *Txn) diskWith(need uint64) uint64 {
 	return x.s.disk + x.head.liveBytes + need - x.b.head.liveBytes
 }
 
-// DiskRoom is what a client needs in order to price a post under a disk budget. As in Board.Room, memory is given in
-// the unit of live bytes.
+// DiskRoom is what a client needs in order to tell whether a post fits under a disk budget. Its amounts of memory are converted
+// into live bytes. Four live bytes count as five bytes of memory, so the factor is 4/5.
 type DiskRoom struct {
 	Left           uint64 // of the disk budget
 	ItemBytes      uint64 // what the memory budget counts for a posted item beside its live bytes
@@ -96,7 +101,8 @@ func (b *Board) DiskRoom() *DiskRoom {
 	return &DiskRoom{Left: budget - min(budget, b.view.disk), ItemBytes: item * 4 / 5, ReferenceBytes: referenceMemory * 4 / 5}
 }
 
-// LargestBoard is the board that takes most of a budget, which the field of a refusal names. Without a board it is "".
+// LargestBoard is the board that takes most of a budget. field is the field of the error that refused a command: it selects the
+// disk budget if it is FieldDiskBudget, and otherwise the memory budget. Without a board, the name is "".
 func (v *View) LargestBoard(field string) (name string, bytes uint64) {
 	boardsOf(v).Scan(func(_ string, b *published) bool {
 		taken := b.memory

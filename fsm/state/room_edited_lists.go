@@ -6,23 +6,25 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// In the memory budget, the price of an earlier state of a lease assumes that it shares its needs and its after with the
-// next state. That is untrue after an edit of these lists. From feature level 4 on, each state therefore carries the total
-// size of the lists that were replaced before it. The difference between two states is the size of the lists between them.
+// A lease has two lists of keys, Needs and After. The memory budget's price for an earlier state of a lease assumes that the
+// state shares both lists with the next state. That is untrue after an edit of a list. From feature level 4 on, each state
+// therefore has ReplacedListBytes, the total size of all lists that were replaced before it. The difference between the totals of
+// two states is the size of the lists that were replaced between them.
 const (
 	stringHeaderBytes = 16
 	freeListBytes     = 128     // the price of an earlier state covers a list of this size
 	maxReplacedBytes  = 4 << 20 // more than one state can replace; it bounds the totals of a forged file
 )
 
-// countReplacedLists gives the next state of a lease its total. old may be nil.
+// countReplacedLists sets ReplacedListBytes in l, the state that follows old. old may be nil.
 func (x *Txn) countReplacedLists(old, l *boardpb.Lease) {
 	if old != nil && x.AtLevel(Level4) {
 		l.ReplacedListBytes = old.ReplacedListBytes + shareOrReplace(old.Needs, &l.Needs) + shareOrReplace(old.After, &l.After)
 	}
 }
 
-// shareOrReplace returns what a list counts for if next replaces it. If the two are equal, it lets them share their memory.
+// shareOrReplace returns how many bytes the list old adds to the total when next takes its place. A short list adds none. Nor
+// does a list that equals next, because it then makes the two share their memory.
 func shareOrReplace(old []string, next *[]string) uint64 {
 	if len(old) == 0 || len(old) == len(*next) && &old[0] == &(*next)[0] {
 		return 0
@@ -38,8 +40,8 @@ func shareOrReplace(old []string, next *[]string) uint64 {
 	return uint64(size)
 }
 
-// replacedListsMemory is the price of the lists that only the last so many earlier states of a lease have.
-// l is its newest state, or nil.
+// replacedListsMemory is the price of the replaced lists that a lease's earlier states still hold. It looks back through at most
+// states of them. l is the newest state, or nil.
 func replacedListsMemory(rec storedLease, l *boardpb.Lease, states int) int {
 	if l.GetReplacedListBytes() == 0 || rec.past == nil {
 		return 0

@@ -7,10 +7,10 @@ import (
 	"raftboard/internal/fsm/stall"
 )
 
-// The memory budget bounds what all boards together take on a node. Every node must refuse the same
-// command, so nothing is measured: a board's memory follows from its records by the prices below. They are
-// rules of feature level 3, and a test checks that they are at or above what the heap really grows by.
-// room_discount.go has what differs under a disk budget.
+// The memory budget bounds what all boards together take on a node. All nodes must agree on which commands to refuse, so nothing
+// is measured. Instead, each record counts for a fixed price, listed below, plus its live bytes. Those are the bytes that also
+// count against the board's own size limit, its cap. The prices are rules of feature level 3, and a test checks that they are at
+// or above what the heap really grows by. room_discount.go has what differs under a disk budget.
 const (
 	boardMemory     = 16 << 10 // an empty board with its tables
 	namespaceMemory = 1 << 10
@@ -24,7 +24,7 @@ const (
 	recordMemory    = 640  // a message, a remembered answer, an audit record and the like
 	readersMemory   = 1024 // the readers of one record
 	turnMemory      = 1024 // a group of keys that waits for its turn under a fair rule
-	stepByteMemory  = 4    // a byte of the remembered answer to a work batch: a window may have that much room to spare
+	stepByteMemory  = 4    // for each byte of the remembered answer to a work batch, whose buffer may have spare room
 
 	postEventBytes = 256 // the text of the event of a post, for an estimate
 
@@ -37,7 +37,7 @@ const (
 	MinMemoryBudget = 1 << 20
 	MaxMemoryBudget = boardpb.WholeBudget
 
-	assumedMemory  = 4 << 30   // of a member, until one has told its own
+	assumedMemory  = 4 << 30   // the memory of a member, until some member has reported its own
 	processMemory  = 192 << 20 // what a node needs without any board: the program, Raft's cache, calls in flight
 	reserveShare   = 4         // the reserve is 1/4 of the budget: results of finished items may go so far beyond it
 	statesAtBudget = 2         // earlier states that a lease keeps while the cluster is at its budget
@@ -68,7 +68,7 @@ func SafeBudget(memory uint64) uint64 { return max((memory-min(memory, processMe
 type Budget struct {
 	Bytes    uint64
 	Source   string        // one of boardpb's BudgetFrom constants
-	Smallest *boardpb.Node // the member that has the least, or nil if none has told its own
+	Smallest *boardpb.Node // the member with the least memory or disk, or nil if none has reported its size
 }
 
 // Reserve is how far the results of finished items may go beyond the budget.
@@ -95,7 +95,7 @@ func BudgetOf(c *boardpb.ClusterRecord) Budget {
 // share is what a board, or all boards together, count against the memory and the disk budget.
 type share struct {
 	memory, disk       uint64
-	exempt, diskExempt uint64 // the parts of those which are exempt from the reserves
+	exempt, diskExempt uint64 // the parts of those two that do not count against the reserves (see room_reserve.go)
 }
 
 func (a share) plus(b share) share {
@@ -106,11 +106,12 @@ func (a share) minus(b share) share {
 	return share{a.memory - b.memory, a.disk - b.disk, a.exempt - b.exempt, a.diskExempt - b.diskExempt}
 }
 
-// priced is what a board, which may belong to another State, counts at the prices of this one.
+// priced is what a board counts at the prices of s. The board may belong to another State.
 func (s *State) priced(b *board) share {
 	var unfinished uint64
 	for _, c := range b.counts {
-		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked + c.Cancelled // a retry needs no more room
+		// Parked and cancelled items count too, so that a retry of one needs no more room.
+		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked + c.Cancelled
 	}
 	records := messageTable.on(b).len() + markTable.on(b).len() + executionTable.on(b).len() + sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
@@ -159,7 +160,8 @@ func stagedMemory[V any](x *Txn, t *plainTable[V], price func(V) int) (memory in
 	return memory
 }
 
-// retriedStates is how many states of a lease record cost retryMemory. l is the newest of them, or nil.
+// retriedStates is how many states of a lease record cost retryMemory: all of them if it remembers several attempts, and
+// otherwise none. l is the newest state, or nil.
 func retriedStates(rec storedLease, l *boardpb.Lease) int {
 	if len(l.GetPrevious()) < 2 {
 		return 0
@@ -216,8 +218,8 @@ func (s *State) atBudget() bool {
 	return s.memoryLoad(s.memory, 0) > withinBudget || s.diskLoad(s.disk, 0) > withinBudget
 }
 
-// MemoryWith is what the cluster would count if this Txn committed with need more live bytes. It assumes that they are
-// a new item, which is the most expensive record. A large value among them counts in full until it is staged.
+// MemoryWith is what the cluster would count if this Txn added need more live bytes and committed. It assumes that those bytes
+// are a new item, which is the most expensive record. A large value among them counts in full until it is staged.
 func (x *Txn) MemoryWith(need uint64) uint64 {
 	item := itemMemory
 	if x.s.hasDiskBudget() {
@@ -237,14 +239,14 @@ func (x *Txn) fitsWithin(need uint64, most load) bool {
 	return max(memory, disk) <= most
 }
 
-// FitsBudget tells whether both budgets have room for need more live bytes. Nothing is given up to make
-// that room, because another board may be the one that took it.
+// FitsBudget tells whether both budgets have room for need more live bytes. The board drops none of its history to make that
+// room, because another board may be the one that took it.
 func (x *Txn) FitsBudget(need uint64) bool { return x.fitsWithin(need, withinBudget) }
 
-// FitsBudgetReserve is FitsBudget for what a full cluster still takes, so the reserves count as room.
+// FitsBudgetReserve is like FitsBudget, but counts the reserves as room. It is for writes that a full cluster still accepts.
 func (x *Txn) FitsBudgetReserve(need uint64) bool { return x.fitsWithin(need, withinReserve) }
 
-// Shortage names the budget that has refused need more live bytes, which is the one that they go further into.
+// Shortage makes the error for need more live bytes that did not fit. It names the budget that they would overrun further.
 func (x *Txn) Shortage(need uint64) *BudgetError {
 	if memory, disk := x.loadsWith(need); disk > memory {
 		return &BudgetError{Disk: x.diskWith(need)}
@@ -257,10 +259,11 @@ func (s *State) ShortageForBoard(settings *boardpb.BoardSettings) *BudgetError {
 	return s.shortageFor(share{memory: EmptyBoardMemory(settings)})
 }
 
-// ShortageForCopy is the same for a board like one of a State, which is this one or the scratch State of a job.
+// ShortageForCopy is nil if the budgets have room for a copy of the named board. That board is in the State of, which is either s
+// or the scratch State in which a long operation, such as a fork, builds its board.
 func (s *State) ShortageForCopy(of *State, name string) *BudgetError {
 	b := of.boards[name]
-	if of.hasDiskBudget() != s.hasDiskBudget() { // the prices have changed during the job
+	if of.hasDiskBudget() != s.hasDiskBudget() { // the prices have changed since that operation began
 		return s.shortageFor(s.priced(b))
 	}
 	return s.shortageFor(b.share)

@@ -7,8 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// dropPhaseHistory makes room on a full board: it drops replaced versions of phase data, then decided
-// conflicts, then the phases of ended executions. It returns the rev from which history is whole, or 0.
+// dropPhaseHistory makes room on a board for as long as full returns true. It drops replaced versions of phase data, then decided
+// conflicts, then the phases of ended executions. It returns the rev from which the history is still complete, or 0 if it has
+// dropped nothing.
 func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
 	if !x.AtLevel(Level2) || !full() {
 		return 0
@@ -20,8 +21,9 @@ func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
 	return max(highest, x.dropPastPhases(full))
 }
 
-// dropOldPhaseData drops replaced versions of phase data while more accepts the rev that replaced them,
-// and returns the highest such rev. It drops one version of each phase in turn, so each keeps its recent versions for merges.
+// dropOldPhaseData drops replaced versions of phase data. Before it drops a version, it asks the callback more, with the rev at
+// which that version was replaced. It returns the highest such rev among the dropped versions. It drops one version of each phase
+// in turn, so each phase keeps its recent versions for merges.
 func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint64) {
 	var turns []*dataRecord
 	phaseDataTable.on(x.b).index.Scan(func(id string, _ *Record[*dataRecord]) bool {
@@ -42,8 +44,8 @@ func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint
 	return highest
 }
 
-// dropPastPhases drops phases of ended executions, the oldest first, while more says so. It spares
-// those that this Txn stored, and returns the rev at which the last dropped one ended.
+// dropPastPhases drops phases of ended executions, the oldest first, for as long as the callback more returns true. It keeps
+// those that this Txn has stored. It returns the rev at which the last dropped phase ended.
 func (x *Txn) dropPastPhases(more func() bool) (highest uint64) {
 	if !more() {
 		return 0

@@ -5,20 +5,22 @@ import boardpb "raftboard/fsm/pb"
 // The reserve is how far the results of finished items may go beyond the memory or the disk budget. This file decides
 // what counts against it, and how far a restore may go.
 //
-// A cluster at its budget still takes claims, failures, loops and deletes, and these can carry it beyond any ceiling.
-// From feature level 4 on, what it never refuses is exempt from the reserve: the last states of leases, items that were
-// sent back, deletes, loops, remembered answers, and the newest events. Otherwise failed attempts would leave no room for
-// results, and a cluster could hold what no equal cluster restores. That allows no larger state than before, because the
-// cluster would have taken the same records in another order.
+// A cluster at its budget still accepts claims, failures, deletes and new loops (the sessions of clients), and these can carry it
+// beyond any ceiling. From feature level 4 on, the records that it never refuses are exempt, which means that they do not count
+// against the reserve. These are the last states of leases, done items that were retried, deletes, loops, remembered answers, and
+// the newest events. Otherwise failed attempts would leave no room for results, and a cluster could hold more than a cluster of
+// the same size can restore. The exemption allows no larger state than the lower levels do, because there the cluster would have
+// accepted the same records if the results had come first.
 //
-// At the budget, a feed keeps its length, the history of files its size, and a lease that changes keeps two earlier states.
+// At the budget, histories stop growing: a feed gets no more events than it has, the history of files gets no larger, and a lease
+// that changes keeps only two earlier states.
 
 const (
 	stateMemory      = historyMemory + pastOverhead*5/4 // an earlier state of a lease, with its live bytes
 	tombstoneMemory  = historyMemory                    // a delete adds only a replaced version, because a tombstone has no live bytes
-	shortEventMemory = 2 * eventMemory                  // a feed that keeps its length may trade these for longer ones
+	shortEventMemory = 2 * eventMemory                  // the price of a short event; a feed of fixed length may swap it for a longer one
 
-	restoreMarginShare = 16 // a restore may go beyond the reserve by this fraction of the budget, for what it adds itself
+	restoreMarginShare = 16 // a restore may exceed the reserve by 1/16 of the budget, for what it adds itself
 	diskMarginShare    = 8  // the same for the disk budget, which also differs a little between equal volumes
 	uploadedShare      = 4  // in a backup, a deleted key takes less than this fraction of its price
 )
@@ -28,7 +30,8 @@ const (
 func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
 	exempt := retryMemory*min(retriedStates(rec, l), 1+statesAtBudget) + replacedListsMemory(rec, l, statesAtBudget) + lineageMemory(l) +
 		stepNamesMemory(l, min(rec.earlier(), statesAtBudget)) + roundsMemory(l, min(rec.earlier(), statesAtBudget))
-	if l != nil && (!isDone(l) || !l.Posted) { // finishMemory has paid for the states of a done item
+	// The states of a done item are not exempt, because finishMemory was set aside for them when the item was posted.
+	if l != nil && (!isDone(l) || !l.Posted) {
 		exempt += stateMemory * min(rec.earlier(), statesAtBudget)
 		if l.Posted && l.Retried.GetRev() > 0 { // it was done, and was sent back
 			exempt += finishMemory
@@ -37,7 +40,8 @@ func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
 	return exempt
 }
 
-// exemptOfFeed is exemptOfLease for a log of events.
+// exemptOfFeed is how much of its price a log of events can have gained while the cluster was at its budget. That is all of the
+// price, except for that of one short event for each event beyond the first eventsAtBudget.
 func exemptOfFeed(log *eventLog) uint64 {
 	price := eventMemory*log.len() + allocated(log.bytes)
 	return price - min(price, shortEventMemory*(log.len()-min(log.len(), eventsAtBudget)))
@@ -91,7 +95,8 @@ func RestoreLimits(c *boardpb.ClusterRecord) (memory, disk uint64) {
 	return m.Bytes + m.Reserve() + m.Bytes/restoreMarginShare, d.Bytes + d.Reserve() + d.Bytes/diskMarginShare
 }
 
-// restoreAllows refuses a restore with which the cluster would count so much.
+// restoreAllows returns a BudgetError if total, which is what the cluster would count with a restore, goes beyond a reserve and
+// its margin.
 func (s *State) restoreAllows(total share) error {
 	if s.memoryLoad(total.memory, total.exempt+BudgetOf(s.cluster).Bytes/restoreMarginShare) == beyondReserve {
 		return &BudgetError{Memory: total.memory}
@@ -102,7 +107,8 @@ func (s *State) restoreAllows(total share) error {
 	return nil
 }
 
-// uploadFits refuses the part p and its carry, if the budgets and their reserves have no room for them.
+// uploadFits refuses the next part p of a restore's upload, if the budgets and their reserves have no room for it. last is the
+// part before it. carry is what the cluster would keep beside p in order to decode the part after it.
 func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
 	total, bookkeeping := s.share, min(p.BookkeepingBytes, BudgetOf(s.cluster).Bytes)
 	total.memory += s.uploadMemory(p, carry) - s.uploadMemory(last, s.boards[ClusterBoard].carry())
@@ -119,7 +125,7 @@ func (s *State) restoreFits(b *board) error {
 	if b == nil {
 		return nil
 	}
-	cluster := s.boards[ClusterBoard] // the upload goes when the board comes
+	cluster := s.boards[ClusterBoard] // it holds the upload, which is dropped when the restored board is added
 	total := s.share.plus(s.priced(b)).minus(cluster.share)
 	total.memory += cluster.storeMemory()
 	if replaced := s.boards[b.name]; replaced != nil {
@@ -128,13 +134,15 @@ func (s *State) restoreFits(b *board) error {
 	if s.AtLevel(Level4) {
 		total.memory += uint64(b.unindexed)
 	}
-	if b.loading.underWay { // its head counts the states of leases before they are known to be exempt
+	// The live bytes in the board's head include the states of leases, and it is not yet known which of those are exempt. So a
+	// board that is still being loaded does not count against the disk budget.
+	if b.loading.underWay {
 		total.disk -= b.head.liveBytes
 	}
 	return s.restoreAllows(total)
 }
 
-// PreparedRestoreFits is restoreFits for the board that the running job has built.
+// PreparedRestoreFits is restoreFits for the board that the running restore has built in its scratch State.
 func (s *State) PreparedRestoreFits(name string) error {
 	return s.restoreFits(s.preparation.scratch.boards[name])
 }

@@ -21,7 +21,7 @@ type RoomUse struct {
 	LargestKeyBytes      uint64
 }
 
-// RoomUses says who uses the board's room, the largest use first. It reads every header and message.
+// RoomUses says who takes up the board's storage, the largest use first. It reads the header of every version, and every message.
 func (b *Board) RoomUses() []*RoomUse {
 	uses := map[[2]string]*RoomUse{}
 	count := func(principal, namespace string, bytes uint64) *RoomUse {
@@ -40,7 +40,7 @@ func (b *Board) RoomUses() []*RoomUse {
 		if space != nil {
 			namespace, mode = space.Pattern.String(), space.Mode
 		}
-		lists := listBytes(b.Lease(key)) // an item's needs and after count with its oldest version
+		lists := listBytes(b.Lease(key)) // an item's lists Needs and After count once, with its oldest version
 		for _, version := range k.versions {
 			if length := version.readHeader(&e); !e.Deleted {
 				bytes := EntryBytes(&e) + uint64(length) + lists
@@ -68,7 +68,8 @@ func (b *Board) RoomUses() []*RoomUse {
 		return true
 	}
 	jobStepTable.all(b.published, func(v storedStep) bool { return countStep(v.Author, v.Key, jobStepBytes(v)) })
-	jobWaitTable.all(b.published, func(w *boardpb.JobWait) bool { // a wait goes with the steps, and names no author
+	// A job's waits count among its saved steps. A wait has no author, so it counts for the author of its item.
+	jobWaitTable.all(b.published, func(w *boardpb.JobWait) bool {
 		bytes := jobWaitBytes(w)
 		b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool { bytes += awaitedBytes(a); return true })
 		return countStep(b.Key(w.Key).NewestHeader().GetAuthor(), w.Key, bytes)

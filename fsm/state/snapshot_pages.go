@@ -26,20 +26,20 @@ const pageBytes = 64 << 10
 
 var errDamagedPage = errors.New("a page of records is damaged")
 
-// IsPage tells a frame of a snapshot that is a page from one that is a SnapshotRecord.
+// IsPage tells whether a frame of a snapshot is a page. Any other frame is a SnapshotRecord.
 func IsPage(frame []byte) bool { return len(frame) > 0 && frame[0] == 0 }
 
 // exporter passes on the records of one board. Its methods tell whether to go on.
 type exporter struct {
 	board string
 	each  func(*boardpb.SnapshotRecord) error
-	pages func([]byte) error // nil: stored records become messages too
+	pages func([]byte) error // takes each page; if nil, all records go to each as messages
 	page  []byte
 	enc   encoder
 	err   error
 
-	unfolded [foldedStates][]byte // room for putFolded
-	attempts attemptRoom          // the same
+	unfolded [foldedStates][]byte // buffers that putFolded reuses
+	attempts attemptRoom          // also reused by putFolded
 }
 
 func (x *exporter) put(r *boardpb.SnapshotRecord) bool {
@@ -49,6 +49,7 @@ func (x *exporter) put(r *boardpb.SnapshotRecord) bool {
 	return x.err == nil
 }
 
+// putText exports one record, given its encoded bytes.
 func (x *exporter) putText(kind recordKind, text []byte) bool {
 	if x.pages == nil {
 		r := reader{b: text, share: true}
@@ -67,6 +68,7 @@ func (x *exporter) putText(kind recordKind, text []byte) bool {
 func (x *exporter) putPacked(kind recordKind, all ...*packed) bool {
 	for i := 0; i < len(all) && x.err == nil; i++ {
 		switch p := all[i]; {
+		// A record of size 0 is not stored as plain bytes. It is encoded only for a page, and otherwise exported as a message.
 		case x.pages != nil || p.size > 0:
 			x.putText(kind, x.enc.textOf(p))
 		case kind == kindEntry:
@@ -161,8 +163,8 @@ func ReadPage(frame []byte, each func(*boardpb.SnapshotRecord) error) error {
 	return p.messages(each)
 }
 
-// Decode does the work that needs no state. The frame must stay as it is until LoadPage has returned.
-// Each record is encoded anew, so that the state holds only bytes that this binary would write.
+// Decode does the part of loading a page that needs no State. The frame must stay as it is until LoadPage has returned. Each
+// record is encoded anew, so that the state holds only bytes that this binary would write.
 func (p *Page) Decode(frame []byte) error {
 	p.packed = p.packed[:0]
 	if err := p.split(frame); err != nil || p.kind != kindEntry && p.kind != kindLease {
@@ -171,6 +173,7 @@ func (p *Page) Decode(frame []byte) error {
 	var e boardpb.Entry
 	var l boardpb.Lease
 	for i := 0; i < len(p.texts); i++ {
+		// The next three states of a lease may fit into one folded record (see record_folded.go).
 		if folded := p.foldFirst(p.texts[i:]); folded != nil {
 			p.packed, i = append(p.packed, folded), i+foldedStates-1
 			continue
@@ -187,7 +190,9 @@ func (p *Page) Decode(frame []byte) error {
 		if err := r.end(); err != nil {
 			return err
 		}
-		if big := p.packed[len(p.packed)-1].large(); big != nil { // it still points into the frame, and to the attempts
+		// A large record stays a message, which still points into the frame and into p.attempts. Both will be reused, so the
+		// record is read again, this time with copies.
+		if big := p.packed[len(p.packed)-1].large(); big != nil {
 			if r = (reader{b: text}); p.kind == kindEntry {
 				r.entry(big.entry) // LoadPage copies the value
 			} else {

@@ -14,9 +14,11 @@ import (
 // A job may wait for other items or for the clock. Its item is then suspended: nobody holds it or can claim it until the
 // wait is over, and the job then runs again. This file begins, ends and drops such waits. suspend_records.go has their records.
 //
-// A wait is active exactly while it keeps its item from being claimed. Whatever else happens to that item, such as a
-// cancel or a fork, only interrupts the wait. That is always safe: the job runs from the top, asks again, and the
-// board then looks at all items of the wait anew.
+// A wait is active exactly while it keeps its item from being claimed. Whatever else happens to that item, such as a cancel or a
+// fork, only interrupts the wait. That is always safe: the job runs from the top, asks again, and the board then looks at all
+// items of the wait anew.
+//
+// Work that is too large for one commit is left to a follow-up: a stored record that tells later commits what remains to do.
 
 const (
 	waitInterrupted = boardpb.JobWait_STATE_UNSPECIFIED
@@ -29,8 +31,8 @@ func isActiveWait(w *boardpb.JobWait) bool {
 	return w.GetState() == waitGathering || w.GetState() == waitWaiting
 }
 
-// BeginWait begins a wait of a held item, or goes on with one that was interrupted. Unless the wait that it
-// returns is over, the caller must suspend the item or discard the Txn.
+// BeginWait begins a wait for the job of a held item, or resumes a wait that was interrupted. Unless the wait that it returns is
+// over, the caller must suspend the item or discard the Txn. itemsSum is a hash of o.Items.
 func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *boardpb.JobWait {
 	w := proto.CloneOf(x.JobWait(l.Key, o.Name))
 	if w == nil {
@@ -56,6 +58,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 	}
 	x.ensureJobRecord(l)
 	w.TimesGoneOn = x.JobWait(l.Key, "").TimesGoneOn
+	// Find the items of the wait. In this kind of follow-up, Needs lists the keys that have yet to be looked at.
 	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
 	return w
 }
@@ -103,11 +106,14 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	l := x.Lease(w.Key)
 	w.State, w.OverRev = waitOver, x.Rev()
 	x.noteDoubtsOf(w)
-	if isHeld(l) { // its job goes on without a grant that would take this rev
+	// The item is still held, so its job simply goes on. No grant follows that would take the next rev, so the wait ends at the
+	// current one.
+	if isHeld(l) {
 		w.OverRev = x.Head()
 	}
 	if x.putJobWait(w); !isHeld(l) {
 		x.s.budget.Spend(2 * changePrice(l))
+		// Staging the item unchanged wakes it, because followOwnWait then finds its wait over.
 		x.PutLease(CloneLease(l))
 	}
 }
@@ -116,6 +122,7 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 // wakes the item once the wait is no longer active.
 func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
 	if l.Wait == "" {
+		// The item had ended and is pending again, as after a retry.
 		if !isEmpty(x, jobWaitTable) && cameBack(old, l) {
 			x.reopenFailedWaits(l.Key)
 		}
@@ -123,6 +130,7 @@ func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
 	}
 	w := x.JobWait(l.Key, l.Wait)
 	leavesQueue := !l.Posted || l.State != boardpb.LeaseState_LEASE_STATE_FREE
+	// While an item waits, its FreeTMs is the timeout of the wait.
 	timeHasMoved := old.GetWait() != "" && old.FreeTMs != l.FreeTMs
 	if isActiveWait(w) && (leavesQueue || timeHasMoved) {
 		w = proto.CloneOf(w)
@@ -142,7 +150,8 @@ func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
 	}
 }
 
-// moveTimeout follows the delay of a wait's item, which has been edited, or has ended if it is 0.
+// moveTimeout sets the timeout of a wait to freeTMs, the new end of its item's delay. 0 means that the delay has ended, and a
+// wait that has found all its items is then over.
 func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 	w.UntilTMs = cmp.Or(freeTMs, x.T(), 1)
 	if freeTMs == 0 && w.State == waitWaiting {
@@ -151,15 +160,16 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 	}
 }
 
-// noteFirstAssignee lets a wait that begins later tell who was asked.
+// noteFirstAssignee remembers an item's original assignee when an edit replaces it. A wait that begins later can then tell who
+// was asked.
 func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
 	if old.GetAssignee() != l.Assignee && l.Posted && x.AtLevel(Level6) {
 		l.FirstAssignee = cmp.Or(l.FirstAssignee, old.GetAssignee())
 	}
 }
 
-// CameDuringWaits tells whether an item was posted after a job with waits had begun, as the job's child is. If that counted
-// as a new input, the job could start afresh after every wait.
+// CameDuringWaits tells whether an item was posted after a job with waits had begun, as the job's own children are. Such an item
+// must not count as a new input of the job, or the job could start afresh after every wait.
 func (x *Txn) CameDuringWaits(job, item *boardpb.Lease) bool {
 	w := x.JobWait(job.Key, "")
 	return w != nil && item.PostedPos > job.PostedPos && x.HeaderAt(item.Key, item.PostedVersion).GetRev() > w.InputsRev
@@ -172,12 +182,14 @@ func (x *Txn) forgetWaits(l *boardpb.Lease) {
 	}
 }
 
-// dropsWaitsOf tells whether a follow-up has yet to drop the records of a generation, which no longer count.
+// dropsWaitsOf tells whether a follow-up is dropping an item's waits of this lease generation. Their records may still be stored,
+// but no longer count.
 func (x *Txn) dropsWaitsOf(key string, generation uint64) bool {
 	return generation <= x.followUp(waitsLeft, key).GetMade().GetGeneration()
 }
 
-// dropWaits drops the records of the generations up to that of f, and leaves a follow-up for those that do not fit.
+// dropWaits drops the records of an item's waits and children, up to the lease generation in f.Made. It leaves a follow-up for
+// those that this commit has no time for.
 func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	room := x.newAllowance()
 	isSpent := func(generation uint64) bool { return generation <= f.Made.GetGeneration() }
@@ -193,7 +205,8 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 			return a.Key == f.Key
 		}
 		if x.isOfOpenQuestion(a) && !x.settling {
-			// To cancel a question may change the job's own item, which the caller is about to overwrite. So the follow-up does it.
+			// The record is of an unanswered question to a person. Cancelling that may change the job's own item, which the
+			// caller is about to overwrite. So stop here, and leave it to the follow-up, in which x.settling is true.
 			room.isUsedUp = true
 		}
 		if !room.take() {
@@ -217,12 +230,12 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	x.cancelQuestionsOf(f.Key, questions)
 }
 
-// allowance says how many records a walk may take. It gets a few even if the work budget of the log entry is spent,
-// because a follow-up holds up all claims.
+// allowance says how many records a walk may handle in this commit. The walk gets a few even if the work budget of the log entry
+// is spent, because no claim on the board is served until all follow-ups are done.
 type allowance struct {
 	x        *Txn
-	free     int
-	isUsedUp bool // it has refused one
+	free     int  // how many more records it allows regardless of the work budget
+	isUsedUp bool // it has refused a record, so the walk must go on in a later commit
 }
 
 const recordsAtOnce = 4

@@ -51,8 +51,9 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 	}
 }
 
-// tellWaitsFrom updates the waits for an item, starting at the pair from of their index, and leaves the rest to a follow-up.
-// To tell a wait twice does no harm, so each change begins at the first pair.
+// tellWaitsFrom updates the waits for an item. It walks an index whose entries are pairs of an item and a wait, and begins at the
+// entry from. What this commit has no time for is left to a follow-up, which later commits carry out. To update a wait twice does
+// no harm, so each new change of the item begins at the first entry again.
 func (x *Txn) tellWaitsFrom(key, from string) {
 	room, next := x.newAllowance(), ""
 	x.eachWaitFor(key, from, func(pair string, w *boardpb.JobWait) bool {
@@ -74,7 +75,9 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	if !x.noteAwaited(w, key) {
 		return
 	}
-	// A txn command may go on to post an item, or a follow-up may be bringing one to this wait. The wait must not end before those.
+	// The wait may still get items that match its patterns: a later operation of this txn command may post one, or a follow-up
+	// may be about to add one. So a wait with nothing pending does not end yet. It goes back to gathering, with all passes done,
+	// and the follow-up that is stored here ends it.
 	mayGetMore := len(openPatterns(w)) > 0 && (x.Unsettled() || x.cmd.GetTxn() != nil)
 	if w.State == waitWaiting && w.Pending == 0 && mayGetMore {
 		w.State = waitGathering
@@ -83,15 +86,16 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	x.settleWait(w)
 }
 
-// isOthersChild tells whether an item is an older child of some job. A pattern that stands for more than the job's own
-// children leaves those out: a job that has no children tonight must not get those of last night. A child that is newer
-// than the wait counts, because it may come from one of the wait's items.
+// isOthersChild tells whether an item is the child of some job, and was posted before the wait began. A wait for a general
+// pattern, as opposed to one for the job's own children, leaves such items out: a job that has no children tonight must not get
+// those of last night. A child that is newer than the wait counts, because it may come from one of the wait's items.
 func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
 	return l.GetChildOf() != 0 && l.PostedPos < w.GetBeganPos()
 }
 
-// eachWaitFor visits the waits of other items that had a key, or an open pattern of it, before this Txn.
-// A wait may come twice, and is nil if it has been dropped or leaves the item out.
+// eachWaitFor visits the waits of other items that cover a key, as they were indexed before this Txn. A wait covers the key by
+// name, or by a pattern that still takes in new items. A wait may come twice. each gets nil for a wait that has been dropped, or
+// that leaves the item out.
 func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.JobWait) bool) {
 	heads := []string{key}
 	x.b.suspend.patterns.matching(key, func(pattern string) { heads = append(heads, pattern) })
@@ -143,6 +147,7 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 	if proto.Equal(old, a) {
 		return false
 	}
+	// The counts of w start at zero whenever the wait resumes, so they include the old record only if it is of this round.
 	if old.GetRound() == w.Round {
 		*countOf(w, old.Status)--
 		if old.Doubtful {
@@ -173,7 +178,8 @@ func countOf(w *boardpb.JobWait, status boardpb.Awaited_Status) *uint64 {
 
 func pinOf(key string, version uint64) string { return key + "@" + strconv.FormatUint(version, 10) }
 
-// isPinned tells whether a wait keeps a version of k. It misses the pins of this Txn, whose versions their items still name.
+// isPinned tells whether a wait keeps a version of k. It misses the pins that this Txn has added. That is safe, because the items
+// still refer to those versions.
 func (x *Txn) isPinned(k *Key, key string, version uint64) (pinned bool) {
 	if x.b.suspend.pins.pairs.Len() == 0 || k == nil || version < k.deleted() {
 		return false
@@ -200,8 +206,9 @@ func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
 	}
 }
 
-// JobsWithOldResult calls each for the jobs whose waits keep a result of l that is or was sent back. A job may come twice.
-// It visits at most limit waits.
+// JobsWithOldResult calls each for the jobs whose waits keep an outdated result of l. A result is outdated if l no longer has it.
+// With goesBack, l is about to be retried, so its current result is outdated too. A job may come twice. It visits at most limit
+// waits.
 func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each func(job *boardpb.Lease)) (visited int) {
 	if isEmpty(x, jobWaitTable) || limit <= 0 {
 		return 0
@@ -225,6 +232,7 @@ func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) 
 	if isEmpty(x, awaitedTable) || limit <= 0 {
 		return false, 0
 	}
+	// The records of a job's children have an empty wait name, so they sort first. This start skips them.
 	afterMarks := job + "\x00\x01"
 	awaitedTable.on(x.b).index.Ascend(afterMarks, func(_ string, r *Record[*boardpb.Awaited]) bool {
 		a := r.newest()

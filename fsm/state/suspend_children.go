@@ -18,6 +18,7 @@ import (
 func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	child := x.CloneLease(x.Lease(mark.Item))
 	child.ChildOf = leaseinfo.ParentSum(parent.Key)
+	// If the item was posted before this Txn, the job has only taken it over.
 	if before := x.LeaseBefore(mark.Item); before.GetPosted() && before.PostedVersion == child.PostedVersion {
 		child.ChildOf = leaseinfo.Adopted
 	}
@@ -57,9 +58,10 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 	return found
 }
 
-// HasNewChildFor tells whether an attempt, on its way to a finished wait, has posted a child that the wait would have covered.
-// The job then differs from the run that began the wait, and would take the old child's result for that of the new one.
-// An attempt that got the answer may post more children of the pattern, as a job that waits in a for loop does.
+// HasNewChildFor runs when an attempt reaches a wait that is already over. It tells whether the job has, on its way there, posted
+// a child that matches a pattern of the wait but is not among its items. This run then differs from the run that began the wait,
+// and would take an old child's result for that of the new one. Children that an attempt posted after it got the wait's answer do
+// not count, because a job that waits in a for loop posts those.
 func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
 	for _, pattern := range w.Patterns {
 		x.eachChild(w.Key, pattern, func(mark *boardpb.Awaited) bool {
@@ -73,8 +75,9 @@ func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool)
 	return found
 }
 
-// SupersededChild returns a child of a pattern that the job no longer posts, if a later run has posted other children
-// of that pattern. A wait for the pattern would mix those of both runs. A job that skips all those posts gets no mix.
+// SupersededChild looks among a job's children that match a pattern. It returns a child that the job no longer posts, if a later
+// run has posted other such children, and otherwise "". A wait for the pattern would then mix the children of both runs. If the
+// later runs post none of them, nothing is mixed.
 func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 	var oldest *boardpb.Awaited // of the children that the job has left out without a reason that the board knows
 	var newestGeneration uint64
@@ -94,11 +97,13 @@ func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 	return strings.Clone(oldest.Item)
 }
 
-// stepGenerations has the attempt that stored each step of a job, or 0. It saves a read for each of a step's many children.
+// stepGenerations caches, by the name of a job's step, the generation of the attempt that stored the step, or 0. It saves a read
+// for each of a step's many children.
 type stepGenerations map[string]uint64
 
 // skips tells whether later runs do not post a child again, because they skip the stored step that posted it.
 func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
+	// The job has its own way to skip this post in later runs.
 	if mark.Step == leaseinfo.OwnCheckpoint {
 		return true
 	}
@@ -109,7 +114,8 @@ func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
 		stored = step.GetGeneration()
 		s[mark.Step] = stored
 	}
-	return stored > 0 && stored <= lastPostedBy(mark) // a later try of the step has not posted this child
+	// If a later attempt stored the step, then the step ran again without posting this child, so skipping does not explain that.
+	return stored > 0 && stored <= lastPostedBy(mark)
 }
 
 // anyFinishedWait tells whether one of a job's waits for an item is over and passes a test.
@@ -123,8 +129,8 @@ func (x *Txn) anyFinishedWait(job, item string, test func(*boardpb.JobWait) bool
 	return found
 }
 
-// hasFinishedWaitFor tells whether a wait for a child is over. SupersededChild can then ignore the child, because that wait
-// refuses a run which differs.
+// hasFinishedWaitFor tells whether a wait for a child is over. SupersededChild can then ignore the child, because a run that
+// differs is refused when it reaches that wait (see HasNewChildFor).
 func (x *Txn) hasFinishedWaitFor(mark *boardpb.Awaited) bool {
 	return x.anyFinishedWait(mark.Key, mark.Item, func(*boardpb.JobWait) bool { return true })
 }

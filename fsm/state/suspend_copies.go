@@ -18,8 +18,10 @@ func (f *forking) isOfThePast() bool { return f.then.Rev() < f.then.Today().Rev(
 // interrupts each one that was not over by then.
 func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	switch {
+	// The wait began after the fork's rev, or the fork lacks its item.
 	case w == nil, w.Rev > f.then.Rev(), f.b.packedLease(w.Key) == nil:
 		return nil
+	// The wait is the same now as at the fork's rev.
 	case !f.isOfThePast(), w.State == waitOver && w.OverRev <= f.then.Rev():
 		return w
 	}
@@ -43,7 +45,9 @@ func (f *forking) awaited() {
 		if w == nil || mayBeNewer && a.Rev > f.then.Rev() {
 			return true
 		}
-		if mayBeNewer { // the wait finds out how the item stands when the job asks again
+		// The record may describe the item after the fork's rev, so the fork gets it without a status or a result. The wait looks
+		// at the item anew when the job asks again.
+		if mayBeNewer {
 			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
 				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step}
 		}
@@ -54,7 +58,8 @@ func (f *forking) awaited() {
 	})
 }
 
-// pinned copies into the fork a version that has left its key's history, and that only waits still name.
+// pinned copies into the fork a version that has left its key's history, and that the board keeps ("spares") only because waits
+// refer to it.
 func (f *forking) pinned(key string, version uint64) {
 	p := f.then.sparedVersion(key, version)
 	if p != nil && f.b.key(key) != nil && !f.b.spares(key, version) {
@@ -63,7 +68,8 @@ func (f *forking) pinned(key string, version uint64) {
 	}
 }
 
-// WakeInterrupted runs on a new fork. It puts the items back into the queue whose waits the fork has interrupted or left behind.
+// WakeInterrupted runs on a new fork. If the fork has interrupted an item's wait, or has not copied it, the item goes back into
+// the queue.
 func (x *Txn) WakeInterrupted() {
 	if !x.AtLevel(Level6) {
 		return
@@ -73,12 +79,14 @@ func (x *Txn) WakeInterrupted() {
 			return true
 		}
 		if l := x.Lease(key); l.Wait != "" && !isActiveWait(x.JobWait(key, l.Wait)) {
+			// Staging the item unchanged is enough: PutLease wakes an item whose wait is not active.
 			x.PutLease(CloneLease(l))
 		}
 		return true
 	})
 }
 
+// isDropping tells whether the board is partway through dropping an item's waits of this lease generation.
 func (s *soundness) isDropping(key string, generation uint64) bool {
 	f, _ := followUpTable.on(s.b).get(followUpID(waitsLeft, key))
 	return generation <= f.GetMade().GetGeneration()
@@ -109,6 +117,7 @@ func (s *soundness) jobWaits() {
 	})
 }
 
+// fitsItem tells whether a wait agrees with its item. counted holds the counts that the wait's Awaited records add up to.
 func (s *soundness) fitsItem(w, counted *boardpb.JobWait) bool {
 	l := s.b.lease(w.Key)
 	if !isActiveWait(w) {

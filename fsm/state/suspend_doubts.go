@@ -9,10 +9,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A job may go on after one of its waits has failed, and a retry may later let that wait begin anew. The steps and children
-// that the job has made meanwhile then stay. The board cannot tell whether they lack the missing results, or are the paid
-// work of a parallel branch. So it keeps them, and flags the job's result as doubtful. A job that waits for a doubtful
-// result is flagged too.
+// A job may go on after one of its waits has failed, and a retry may later let that wait begin anew. The steps and children that
+// the job has made meanwhile then stay. The board cannot tell whether they were made without the missing results, or are the paid
+// work of a parallel branch. So it keeps them, and flags the job's result as doubtful. A job that waits for a doubtful result is
+// flagged too.
+//
+// The flags are KeptWork and DoubtfulWait. They are in the JobWait with the name "", which holds what concerns the job as a
+// whole.
 
 const maxWorkNameBytes = max(boardpb.MaxStepNameBytes, MaxKeyBytes)
 
@@ -41,7 +44,8 @@ func (x *Txn) noteDoubtsOf(w *boardpb.JobWait) {
 	}
 }
 
-// forgetDoubtsOf runs when a wait is to begin anew, because its items may have better results by now.
+// forgetDoubtsOf runs when a wait is to begin anew. The wait no longer makes the job doubtful, because its items may have better
+// results by now. If the job's flag names this wait, the flag moves to another wait with doubtful results, or is cleared.
 func (x *Txn) forgetDoubtsOf(w *boardpb.JobWait) {
 	if x.JobWait(w.Key, "").DoubtfulWait != w.Name {
 		return
@@ -61,8 +65,8 @@ func (x *Txn) setDoubtfulWait(key, name string) {
 	x.putJobWait(job)
 }
 
-// markDoubtfulResult copies the flags of a job into its item when that becomes done. It runs when the record of the item
-// changes from old to l, before its waits are dropped.
+// markDoubtfulResult copies the flags of a job into its item when the item becomes done, and clears them in an item that is not
+// done. It runs when the item's record changes from old to l, before its waits are dropped.
 func (x *Txn) markDoubtfulResult(old, l *boardpb.Lease) {
 	switch {
 	case l == nil:

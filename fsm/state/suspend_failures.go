@@ -7,10 +7,14 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A wait of a job fails if it lacks some results. A retry of the job lets its failed waits begin anew. But if the job has
-// stored a step or posted a child since, it has gone on from the failure, and that work may rest on it. The wait then keeps
-// its answer, with two exceptions: the failure of the wait has ended the job, or one of the items that it lacks has been
-// mended, which means retried or finished late.
+// A job may wait for other items, and the wait fails if it ends without the results of some. A retry of the job normally lets its
+// failed waits begin anew.
+//
+// But a job that has stored a step or posted a child since the failure has "gone on" from it, and that work may depend on the
+// failure. The wait then keeps its answer, with two exceptions. One is that the failure of the wait has ended the job. The other
+// is that an item whose result was missing has been "mended", which means that it was retried or has finished late.
+//
+// The JobWait with the name "" holds what concerns the job as a whole.
 
 // NoteAnswer notes that an attempt gets the answer of a wait.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
@@ -32,8 +36,9 @@ func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 // isUnusedFailure tells whether a wait has failed, and the job has not gone on from it.
 func isUnusedFailure(w *boardpb.JobWait) bool { return leaseinfo.LacksResults(w) && w.GoneOnAt == 0 }
 
-// noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so the job
-// has gone on from them. Another wait does not count, because one that overlaps a failed wait often begins just after it.
+// noteProgress runs when a job stores a step or posts a child. That work may depend on the failures which the job has seen, so it
+// notes that the job has gone on from them. Beginning another wait does not count as going on, because a wait that runs in
+// parallel with a failed one often begins just after it.
 func (x *Txn) noteProgress(l *boardpb.Lease) {
 	job := x.JobWait(l.Key, "")
 	if !job.GetSawFailure() {
@@ -61,6 +66,7 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 		return
 	}
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
+		// If the job went on from w only after the fatal wait had begun, forget that it did. The work stays, and is flagged.
 		if w.GoneOnAt > failed.TimesGoneOn && !w.Partial {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = 0
@@ -81,8 +87,9 @@ func (x *Txn) reopenFailedWaits(key string) {
 	})
 }
 
-// noteMendedItem runs when an item of a wait that is over has changed. A worker's late result that comes while the job
-// goes on is no sign that somebody wants the wait repeated. A person's late answer is.
+// noteMendedItem runs when an item of a wait that is over has changed. It marks the wait as mended if the item was retried, or
+// has finished late. A worker's late result counts only if the job has ended or was retried: while the job simply goes on, it is
+// no sign that somebody wants the wait repeated. A person's late answer to a question always counts.
 func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 	if w.Mended || !leaseinfo.MayBeginAnew(w) {
 		return
@@ -99,7 +106,9 @@ func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 	}
 	w = proto.CloneOf(w)
 	w.Mended = true
-	if isHeld(job) { // this run would get no warning of its steps
+	// The job is running, so the wait may begin anew only after another retry. The running attempt would get no warning that its
+	// stored steps may lack the missing results.
+	if isHeld(job) {
 		w.JobRetried = false
 	}
 	x.reopenIfDue(w)

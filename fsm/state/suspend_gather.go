@@ -10,12 +10,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// When a job begins a wait (see suspend.go), the board has to find the items of that wait. This is called gathering, and may
-// take several log entries. It goes through these passes.
+// When a job begins a wait (see suspend.go), the board has to find the items of that wait. This is called gathering, and may take
+// several log entries. Between them, a stored FollowUp says how far it has got. Gathering goes through these passes.
 const (
-	passOfKeys         = iota
-	passOfEarlierRound // the items that the wait had before it was interrupted
-	passOfFirstPattern // and one more for each further pattern
+	passOfKeys         = iota // the keys that the wait names one by one
+	passOfEarlierRound        // the items that the wait had before it was interrupted
+	passOfFirstPattern        // and one more for each further pattern
 )
 
 func passesOf(w *boardpb.JobWait) uint32 { return passOfFirstPattern + uint32(len(w.Patterns)) }
@@ -30,7 +30,7 @@ type gatherer struct {
 	at   *boardpb.FollowUp
 	room *allowance
 
-	waitsFor map[string]string // by each item that waits for the job, directly or not: the next one on the way there
+	waitsFor map[string]string // for each item that waits for the job, directly or not: the next item on the way to the job
 }
 
 func (x *Txn) advanceGathering(f *boardpb.FollowUp) {
@@ -66,7 +66,7 @@ func (x *Txn) gather(w *boardpb.JobWait, at *boardpb.FollowUp) {
 
 func (g *gatherer) goesOn() bool { return !g.room.isUsedUp && g.wait.Circle == nil }
 
-// reaches tells whether this commit gets to a key. If not, the next one begins there.
+// reaches tells whether this commit still has time for a key. If not, the next commit begins at that key.
 func (g *gatherer) reaches(key string) bool {
 	g.x.s.budget.Spend(budget.Key)
 	g.at.From = key
@@ -89,7 +89,7 @@ func (g *gatherer) takeEarlierRound() {
 		switch {
 		case !g.reaches(a.Item):
 			return false
-		case awaitedKey(a) == "":
+		case awaitedKey(a) == "": // the record is of a failed pattern, which a later pass checks anew
 			g.x.storeAwaited(idOfAwaited(a), nil)
 		default:
 			g.take(a.Item)
@@ -114,7 +114,7 @@ func (g *gatherer) takePattern(i int) {
 		if isOwn || l.GetPosted() && !isOthersChild(w, l) {
 			g.at.Matched = true
 			g.take(key)
-		} else if l.GetPosted() {
+		} else if l.GetPosted() { // an older child of some job, which the wait must not take for its own
 			g.failPattern(p, boardpb.Awaited_STATUS_MISSING)
 		}
 		return true
@@ -123,8 +123,9 @@ func (g *gatherer) takePattern(i int) {
 		x.eachAwaited(w.Key, "", p.Prefix(), g.at.From, func(mark *boardpb.Awaited) bool { return visit(mark.Item) })
 		return
 	}
+	// Visit the keys of the pattern, and then check whether the pattern as a whole has failed.
 	switch x.LeaseKeys(max(p.Prefix(), g.at.From), visit); {
-	case !g.goesOn():
+	case !g.goesOn(): // the visit was cut short, so it is too early to say
 	case x.mayHaveRemoved(p, x.Lease(w.Key)):
 		g.failPattern(p, boardpb.Awaited_STATUS_REMOVED)
 	case !g.at.Matched:
@@ -132,6 +133,7 @@ func (g *gatherer) takePattern(i int) {
 	}
 }
 
+// failPattern counts a pattern as one failed item of the wait, unless it has been counted already.
 func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
 	if g.x.Awaited(g.wait.Key, g.wait.Name, p.text) == nil {
 		g.wait.Failed++
@@ -147,7 +149,8 @@ func (g *gatherer) take(key string) {
 	}
 }
 
-// circleThrough returns the beginning of a circle from the job through one of its items, or nil.
+// circleThrough looks for a circle that leads from the job through one of its awaited items back to the job. It returns the first
+// keys of that circle, or nil.
 func (g *gatherer) circleThrough(key string) []string {
 	if g.waitsFor == nil {
 		g.findWaiters()
@@ -174,7 +177,8 @@ func (g *gatherer) findWaiters() {
 			return true
 		})
 	}
-	g.room.free += len(g.waitsFor) / 32 // each commit searches again, so it must get on by more than a few items
+	// Each commit repeats this search. So after a long search it may handle more items, or gathering would hardly advance.
+	g.room.free += len(g.waitsFor) / 32
 }
 
 // eachAwaited visits the committed records of a wait whose items begin with a prefix, from one item on.
@@ -185,7 +189,8 @@ func (x *Txn) eachAwaited(key, name, prefix, from string, each func(*boardpb.Awa
 	})
 }
 
-// WaitGrowth estimates the live bytes of a new wait. It counts the items of a pattern only if the board is short of room.
+// WaitGrowth estimates how many bytes a new wait adds to the board. It counts the wait's items only if the board lacks room for
+// the worst case.
 func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	price := func(item string) uint64 {
 		return awaitedBytes(&boardpb.Awaited{Key: o.Key, Name: o.Name, Item: item, ResultRef: item, InputRef: item})
@@ -214,9 +219,9 @@ func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	return need
 }
 
-// mayHaveRemoved tells whether a job may expect items of a pattern that are gone. Those are the items that retention has
-// taken from a run which nobody has purged, and any that were removed after the job was posted. The board counts removed
-// items only by groups of keys, so it answers yes when in doubt.
+// mayHaveRemoved tells whether items of a pattern are gone that a job may expect. Two kinds count: done items that retention has
+// removed, unless somebody has purged their run since, and any items that were removed after the job was posted. The board counts
+// removed items only by groups of keys, so it answers yes when in doubt.
 func (x *Txn) mayHaveRemoved(p Pattern, job *boardpb.Lease) bool {
 	removed, _ := lookup(x, removedTable, removedKey)
 	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {

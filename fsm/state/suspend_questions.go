@@ -14,7 +14,7 @@ import (
 
 const abandonedReason = "cancelled by the board: its job has ended"
 
-// isOfOpenQuestion tells whether a child, or an item of a wait, is a question that has no answer.
+// isOfOpenQuestion tells whether a, a job's record of a child or of an awaited item, refers to a question without an answer.
 func (x *Txn) isOfOpenQuestion(a *boardpb.Awaited) bool {
 	if a.Assignee == "" {
 		return false
@@ -23,8 +23,11 @@ func (x *Txn) isOfOpenQuestion(a *boardpb.Awaited) bool {
 	return l.GetQuestion() && l.Pending()
 }
 
-// cancelQuestionsOf runs in the follow-up that has dropped a job's records of these questions. It leaves those of a job
-// that starts afresh, which will most likely ask again: the items that come after a question must not run meanwhile.
+// cancelQuestionsOf cancels the questions of a job, unless somebody holds or still needs them. It runs in the follow-up (the
+// background work of later commits) that has dropped the job's records of them.
+//
+// If the job is not done but starts afresh, its questions stay. It will most likely ask them again, and cancelling them would let
+// the items that come after them run meanwhile.
 func (x *Txn) cancelQuestionsOf(job string, questions []string) {
 	if l := x.Lease(job); l.GetPosted() && !isDone(l) {
 		return
@@ -40,7 +43,8 @@ func (x *Txn) cancelQuestionsOf(job string, questions []string) {
 }
 
 func (x *Txn) cancelQuestion(l *boardpb.Lease) {
-	x.settling = false // unlike the other changes of a follow-up, this one has an event, and so a rev of its own
+	// The other changes of a follow-up have no event. This one has, so it must leave that mode and take a rev of its own.
+	x.settling = false
 	next := x.CloneLease(l)
 	next.State, next.Cancelled = boardpb.LeaseState_LEASE_STATE_PARKED, true
 	next.EndedBy, next.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, abandonedReason

@@ -8,7 +8,8 @@ import (
 
 // This file lets readers see the waits of jobs, and the items that these wait for. suspend_records.go has the records.
 
-// keepsWaitsOf is false for the records of a generation that a follow-up has yet to drop.
+// keepsWaitsOf tells whether an item's waits of this lease generation still count. Dropping waits can take several commits.
+// Meanwhile a stored FollowUp has the last generation to drop, and readers must ignore the records up to it.
 func (b *Board) keepsWaitsOf(key string, generation uint64) bool {
 	f, _ := followUpTable.in(b.published).get(followUpID(waitsLeft, key), b.at)
 	return generation > f.GetMade().GetGeneration()
@@ -30,14 +31,14 @@ func (b *Board) Awaited(key, name, item string) *boardpb.Awaited {
 	return nil
 }
 
-// JobWaits visits the waits of an item whose names come after one, until each returns false.
+// JobWaits visits the waits of an item whose names sort behind after, until each returns false.
 func (b *Board) JobWaits(key, after string, each func(*boardpb.JobWait) bool) {
 	jobWaitTable.in(b.published).ascend(jobWaitID(key, after+"\x00"), b.at, func(_ string, w *boardpb.JobWait) bool {
 		return w.Key == key && (!b.keepsWaitsOf(key, w.Generation) || each(w))
 	})
 }
 
-// AwaitedItems visits the items of a wait whose keys come after one. Without a name, it visits the children.
+// AwaitedItems visits the items of a wait whose keys sort behind after. With the name "", it visits the job's children.
 func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited) bool) {
 	awaitedTable.in(b.published).ascend(awaitedID(key, name, after+"\x00"), b.at, func(_ string, a *boardpb.Awaited) bool {
 		isOfWait := a.Key == key && a.Name == name
@@ -55,7 +56,8 @@ func (b *Board) Asked(from string, each func(*boardpb.Awaited) bool) {
 	awaitedIn(b, treesOf(b).asked, from, func(a *boardpb.Awaited) bool { return !isActiveWait(b.JobWait(a.Key, a.Name)) || each(a) })
 }
 
-// awaitedIn is no method, for the reason that view_trees.go gives.
+// awaitedIn visits the records that an index of items and waits lists. It is not a method of Board, because every package that
+// uses a Board would then compile the methods of the B-tree (see view_trees.go).
 func awaitedIn(b *Board, pairs *stringSet, from string, each func(*boardpb.Awaited) bool) {
 	if pairs == nil {
 		return
@@ -64,6 +66,6 @@ func awaitedIn(b *Board, pairs *stringSet, from string, each func(*boardpb.Await
 		item, id, _ := strings.Cut(pair, "\x00")
 		key, name, _ := strings.Cut(id, "\x00")
 		a := b.Awaited(key, name, item)
-		return awaitedKey(a) == "" || each(a)
+		return awaitedKey(a) == "" || each(a) // skip a record that is gone, or is of a pattern
 	})
 }

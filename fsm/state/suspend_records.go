@@ -15,7 +15,8 @@ var (
 	awaitedTable = new(plainTable[*boardpb.Awaited]) // constant: by those two and the awaited item
 )
 
-// These prices in live bytes cover a record and its indexes, so the memory budget needs no further price.
+// These overheads count against the board's size limit, its cap, and thereby also against the memory budget. Each covers a record
+// and its indexes, so the memory budget adds no price of its own.
 const jobWaitOverhead, awaitedOverhead, awaitedPatternOverhead = 512, 512, 384
 
 func jobWaitID(key, name string) string       { return key + "\x00" + name }
@@ -68,7 +69,7 @@ type suspendIndex struct {
 	waits    links              // from an item or an open pattern to the ids of its waits; the record of a child counts as a wait
 	patterns patternMap[string] // the open patterns
 	pins     links              // from a version to the ids of the Awaited that keep it
-	asked    links              // as waits, for the items with an assignee that have not ended
+	asked    links              // like waits, but only for the unfinished items that have an assignee
 }
 
 // openPatterns are the patterns of an active wait that also take in the items which are posted now. A pattern that stands
@@ -87,6 +88,7 @@ func openPatterns(w *boardpb.JobWait) (open []string) {
 
 func standsForChildren(w *boardpb.JobWait, pattern int) bool { return w.OfChildren&(1<<pattern) != 0 }
 
+// followWait updates the indexes when a wait changes from old to w. Either may be nil.
 func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 	if isActiveWait(old) == isActiveWait(w) {
 		return
@@ -109,6 +111,7 @@ func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 	}
 }
 
+// followAwaited updates the indexes when the record of an awaited item changes from old to a. Either may be nil.
 func (b *board) followAwaited(id string, old, a *boardpb.Awaited) {
 	s, wait := &b.suspend, id[:strings.LastIndexByte(id, 0)]
 	if was, is := askedKey(old), askedKey(a); was != is {
@@ -127,7 +130,7 @@ func (b *board) followAwaited(id string, old, a *boardpb.Awaited) {
 	}
 }
 
-// awaitedKey is "" for a record that is nil or speaks of a pattern.
+// awaitedKey is the key of the awaited item. It is "" if the record is nil, or is about a whole pattern.
 func awaitedKey(a *boardpb.Awaited) string {
 	if strings.Contains(a.GetItem(), "*") {
 		return ""
@@ -135,6 +138,8 @@ func awaitedKey(a *boardpb.Awaited) string {
 	return a.GetItem()
 }
 
+// askedKey is the key of the awaited item if that has an assignee and has not ended. Otherwise it is "", as it is for the record
+// of a child, which has no wait name.
 func askedKey(a *boardpb.Awaited) string {
 	if a.GetAssignee() == "" || a.Name == "" || a.Status != awaitedPending {
 		return ""
@@ -164,7 +169,8 @@ func (x *Txn) commitJobWaits(at uint64) {
 	commitPlain(x, at, jobWaitTable, (*encoder).jobWait)
 }
 
-// commitAwaited also exempts an item from retention when it gets its first record, and ends that when it loses its last.
+// commitAwaited commits the staged Awaited records. Retention must not remove an item that has such a record. So it also takes an
+// item off the lists of retention when the item gets its first record, and puts it back when it loses its last.
 func (x *Txn) commitAwaited(at uint64) {
 	b := x.b
 	for _, ch := range awaitedTable.staged(x).list {
@@ -194,8 +200,8 @@ func (x *Txn) HasJobWaits() bool { return !isEmpty(x, jobWaitTable) }
 // IsAwaited tells whether an item was a child or in a wait before this Txn.
 func (x *Txn) IsAwaited(key string) bool { return x.b.isAwaited(key) }
 
-// KeptFor is an item whose job needs what a key holds, or "". That is a child, a done item in a wait, or a version
-// which a wait has pinned. What this Txn staged does not show.
+// KeptFor returns the key of an item whose job still needs what a key holds, or "". A job needs its children, the done items in
+// its waits, and the versions that its waits have pinned. What this Txn staged does not show.
 func (x *Txn) KeptFor(key string) (parent string) {
 	if isEmpty(x, awaitedTable) {
 		return ""
@@ -252,7 +258,7 @@ func (x *Txn) storeAwaited(id string, a *boardpb.Awaited) {
 
 func (x *Txn) putAwaited(a *boardpb.Awaited) {
 	for _, text := range [...]*string{&a.Item, &a.Assignee, &a.By, &a.ResultRef, &a.Reason, &a.Step} {
-		*text = strings.Clone(*text) // it must not keep the lease that it was read from
+		*text = strings.Clone(*text) // a shared string would keep the whole lease in memory
 	}
 	x.storeAwaited(idOfAwaited(a), a)
 }

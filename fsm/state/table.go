@@ -15,7 +15,7 @@ import (
 // tableSet has one bit for each table, by its position in the list.
 type tableSet uint64
 
-// maxTables may rise to 64. Each publication of a board copies that many indexes.
+// maxTables may rise to 64, the bits of a tableSet. But each time a board is published to readers, this many indexes are copied.
 const maxTables = 47
 
 // each visits the tables of the set in the order of the list.
@@ -25,12 +25,12 @@ func (s tableSet) each(visit func(anyTable)) {
 	}
 }
 
-// table names one kind of record. A board stores values of type V, and a Txn stages values of type S.
-// The list of tables fills in the descriptor: Go does not let a variable's initializer mention
-// functions that use the variable.
+// table names one kind of record. A board stores values of type V, and a Txn stages values of type S. The descriptor is filled in
+// by the list of tables, and not where each table is declared. Its functions use the table's variable, and Go does not let a
+// variable's initializer mention such functions.
 type table[V, S any] struct{ descriptor }
 
-// plainTable stores what was staged.
+// plainTable is a table whose staged and stored values have the same type.
 type plainTable[V any] = table[V, V]
 
 // descriptor says how a table takes part in commits, snapshots and forks.
@@ -42,7 +42,7 @@ type descriptor struct {
 	load     func(s *State, b *board, r *boardpb.SnapshotRecord) Sum
 	fork     func(f *forking) // nil: a fork starts with this table empty
 
-	hash func(e *encoder, r *boardpb.SnapshotRecord) Sum // of one exported record; only plain sets it
+	hash func(e *encoder, r *boardpb.SnapshotRecord) Sum // of one exported record; plain and withValues set it
 }
 
 // anyTable is a table for the code that walks the list.
@@ -58,7 +58,8 @@ func (t *table[V, S]) create(s *State) any             { return &Table[V]{tableH
 func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
 func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
 
-// on returns the committed records of a board. staged returns the changes of a Txn, and in returns what a View shows.
+// These three methods return the table's contents: on the committed records of a board, staged the changes of a Txn, and in the
+// records that a View shows.
 func (t *table[V, S]) on(b *board) *Table[V]    { return b.tables[t.position].(*Table[V]) }
 func (t *table[V, S]) staged(x *Txn) *staged[S] { return x.staged[t.position].(*staged[S]) }
 func (t *table[V, S]) in(p *published) Index[V] {
@@ -66,20 +67,21 @@ func (t *table[V, S]) in(p *published) Index[V] {
 	return index
 }
 
-// put stages a value, or with drop the end of a record.
+// put stages a value. If drop is set, it stages the removal of the record instead.
 func (t *table[V, S]) put(x *Txn, key string, v S, drop bool) {
 	x.changed |= 1 << t.position
 	t.staged(x).put(key, v, drop)
 }
 
-// all tells whether each accepts every value that a View shows, and stops at the first that it does not.
+// all calls each for the values that a View shows, until each returns false. It tells whether it got through all of them.
 func (t *table[V, S]) all(p *published, each func(V) bool) bool {
 	ok := true
 	t.in(p).ascend("", p.at, func(_ string, v V) bool { ok = each(v); return ok })
 	return ok
 }
 
-// walk is the method all for the source of a fork, where each record counts as work.
+// walk visits the records of a board that is being forked. It counts each record as work, so that the fork can be spread over
+// many log entries.
 func (t *table[V, S]) walk(b *Board, each func(V) bool) {
 	t.all(b.published, func(v V) bool {
 		b.meter.spend(1)
@@ -93,8 +95,8 @@ func (t *table[V, S]) custom(d descriptor, fields ...protoreflect.Name) anyTable
 	return t
 }
 
-// plain describes a table with one snapshot record for each key. The functions that d sets take the
-// place of the usual ones, for example to keep a derived index.
+// plain describes a table with one snapshot record for each key. If d has a commit or a load function, that takes the place of
+// the usual one, for example to keep a derived index.
 func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(V) string, hash func(*encoder, string, V) Sum, d descriptor) anyTable {
 	arm := recordArms.Fields().ByName(field)
 	if d.commit == nil {
@@ -119,8 +121,8 @@ func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(
 	return t.custom(d, field)
 }
 
-// withValues describes a table like plain, whose stored records may have their values in the store. whole makes
-// the snapshot's message of one. d must have a commit and a load.
+// withValues is like plain, for a table whose records may have their values in the store of large values. whole turns a stored
+// record into the message for a snapshot, with its value. d must have a commit and a load.
 func withValues[V any, M proto.Message](t *plainTable[V], field protoreflect.Name, whole func(V) M, hash func(*encoder, string, M) Sum, d descriptor) anyTable {
 	arm := recordArms.Fields().ByName(field)
 	d.hash = func(e *encoder, r *boardpb.SnapshotRecord) Sum {

@@ -6,7 +6,7 @@ import boardpb "raftboard/fsm/pb"
 // Its order is that of the records in a snapshot, so a new table goes at the end.
 var tables, tableByArm = listTables(
 	entryTable.custom(descriptor{commit: (*Txn).commitKeys, export: exportKeys, fork: (*forking).keys}),       // the Loader gathers a key's versions itself
-	leaseTable.custom(descriptor{commit: (*Txn).commitLeases, export: exportLeases, fork: (*forking).leases}), // and its states
+	leaseTable.custom(descriptor{commit: (*Txn).commitLeases, export: exportLeases, fork: (*forking).leases}), // and a lease's states too
 	plain(loopTable, "loop", nil, nil, descriptor{commit: (*Txn).commitLoops, load: loadLoop}),
 	windowTable.custom(descriptor{commit: (*Txn).commitAnswers, export: exportWindows}),
 	keptTable.custom(descriptor{commit: (*Txn).commitKept, export: exportKept, load: loadKept}, "kept"),

@@ -10,10 +10,11 @@ type schedule struct {
 	boards map[string]*deadlineList
 	first  *deadlineTree // the earliest of each board that is not paused
 	paused map[string]bool
-	floor  int64 // no deadline of such a board is earlier
+	floor  int64 // no board that is not paused has an earlier deadline
 
-	// Nearly every completion changes its board's earliest deadline. So the field first catches up with the changes to one
-	// board only when somebody reads it, or when another board changes.
+	// Nearly every completion changes its board's earliest deadline, so the tree in the field first is updated lazily. It may lag
+	// behind the changes to one board, which is described here. It catches up when somebody reads it, or when another board
+	// changes.
 	changing struct {
 		board string
 		list  *deadlineList // nil: first is up to date
@@ -35,7 +36,7 @@ func (s *schedule) earliest(board string) (d Deadline) {
 // follow updates s.first after a change to a board, given its earliest deadline before the change.
 func (s *schedule) follow(board string, was Deadline) {
 	if is := s.earliest(board); is != was {
-		if is.Kind != 0 {
+		if is.Kind != 0 { // otherwise the board is paused or has no deadline
 			s.first.Set(is)
 		}
 		s.first.Delete(was)
@@ -46,6 +47,7 @@ func (s *schedule) follow(board string, was Deadline) {
 	}
 }
 
+// settle brings s.first up to date.
 func (s *schedule) settle() {
 	if c := &s.changing; c.list != nil {
 		c.list = nil
@@ -100,21 +102,25 @@ func (s *schedule) Scan(each func(Deadline) bool) {
 	s.Ascend(first, each)
 }
 
-// Ascend merges the boards' lists. It allocates nothing if each stops at the earliest deadline.
+// Ascend visits the deadlines of all boards that are not paused, in order and beginning at from, until each returns false. It
+// merges the boards' lists. It allocates nothing if each returns false at the earliest deadline.
 func (s *schedule) Ascend(from Deadline, each func(Deadline) bool) {
 	s.settle()
+	// heads holds the next deadline of each board. It is s.first itself until it has to change, and then a copy.
 	for heads := s.first; ; {
 		d, found := heads.Min()
 		pivot := d
 		if d.Before(from) {
 			pivot = from
 		}
+		// A deadline before from is skipped. pivot equals d for any other.
 		if !found || pivot == d && !each(d) {
 			return
 		}
 		if heads == s.first {
 			heads = heads.Copy()
 		}
+		// Replace d in heads by its board's next deadline that is not before from.
 		s.boards[d.Board].Ascend(pivot, func(next Deadline) bool {
 			if next != d {
 				heads.Set(next)

@@ -23,8 +23,8 @@ type triggerIndex struct {
 	count      int
 	schedules  int                                         // how many of them are schedules
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
-	catchingUp string                                      // the first one that is still going through what was there before it
-	awaited    []*boardpb.Trigger                          // those that an item with after may wait for; their counts and depths may be out of date
+	catchingUp string                                      // the first trigger that is still handling records older than itself
+	awaited    []*boardpb.Trigger                          // those that an item with --after may wait for; counts and depths may be stale
 	stalls     []*stallWatch
 }
 
@@ -34,6 +34,8 @@ func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
 	return e.sum()
 }
 
+// indexTriggers rebuilds the index of the triggers. recounting says that the caller is about to count all items anew, so the
+// triggers on stalls need not count theirs.
 func (b *board) indexTriggers(recounting bool) {
 	index := triggerIndex{}
 	triggerTable.on(b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
@@ -43,7 +45,7 @@ func (b *board) indexTriggers(recounting bool) {
 			index.schedules++
 			return true
 		}
-		if !isSoundTrigger(t) { // a forged file is refused later
+		if !isSoundTrigger(t) { // only a forged file has such a trigger, and a later check refuses it
 			return true
 		}
 		p, _ := ParsePattern(t.On)
@@ -76,7 +78,8 @@ func (x *Txn) commitTriggers(at uint64) {
 	}
 }
 
-// triggers gives a fork the triggers that its rev had, as far as they still exist. Its stalls begin anew, and its schedules are paused.
+// triggers gives a fork the triggers that existed at its rev and still exist. In the fork, the triggers on stalls start their
+// clocks anew, and the schedules are paused.
 func (f *forking) triggers() {
 	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool {
 		return t.Rev > f.then.Rev() || f.carry("trigger", pausedBy(duetime.PausedByFork, withStall(t, nil)), 0)
@@ -139,7 +142,7 @@ func (x *Txn) EditTrigger(name string) *boardpb.Trigger {
 // DropTrigger removes a trigger.
 func (x *Txn) DropTrigger(name string) { triggerTable.put(x, name, nil, true) }
 
-// CatchingUp is the first trigger that has yet to go through what was there before it, or nil.
+// CatchingUp is the first trigger that is still handling the records that were written before it was added, or nil.
 func (x *Txn) CatchingUp() *boardpb.Trigger { return x.Trigger(x.b.triggers.catchingUp) }
 
 // TriggersOn lists the triggers that an event on a key matches, by name. What this Txn staged does not show.
@@ -163,8 +166,10 @@ func (x *Txn) TakeNewEvents() []*boardpb.Event {
 	return events
 }
 
-// FindTrigger returns the first trigger that passes a test, or nil. It includes removed ones that still owe items.
+// FindTrigger returns the first trigger that passes a test, or nil. It includes removed triggers that have yet to post items for
+// earlier events.
 func (x *Txn) FindTrigger(test func(*boardpb.Trigger) bool) (found *boardpb.Trigger) {
+	// among searches a list, and tells whether the search must go on.
 	among := func(list ...*boardpb.Trigger) bool {
 		if i := slices.IndexFunc(list, test); i >= 0 && found == nil {
 			found = list[i]

@@ -12,9 +12,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A firing is a stored event for which triggers still owe items, because its commit could not post them all. While the
-// board has room for those items, a follow-up keeps it unsettled, so no worker takes the queue for empty. A full board
-// must grant and purge items to get that room, so there the firings wait without a follow-up.
+// A firing is a stored event for which triggers still owe items, because the event's commit could not post them all.
+//
+// While the board has room for those items, a follow-up posts them: a stored record that makes later commits go on with the work.
+// The board serves no claim while it has a follow-up, so no worker wrongly finds the queue empty. A full board, however, can get
+// room only by granting and purging items. So there the firings wait without a follow-up.
 
 var firingTable = new(plainTable[*boardpb.Firing]) // constant: in the order of their events
 
@@ -41,7 +43,7 @@ func (b *board) countFirings() {
 	})
 }
 
-// followFiring keeps what is derived from a firing. Either state may be nil.
+// followFiring updates the counts and indexes when a firing changes from old to f. Either may be nil.
 func (b *board) followFiring(old, f *boardpb.Firing) {
 	b.firingBytes += firingMemory(f) - firingMemory(old)
 	for _, t := range old.GetTriggers() {
@@ -50,7 +52,9 @@ func (b *board) followFiring(old, f *boardpb.Firing) {
 	for _, t := range f.GetTriggers() {
 		b.lineage.owed.add(t.Post, 1, +1)
 	}
-	if either := cmp.Or(f, old); either.GetLineage() != nil { // below feature level 5, the board may drop the invalidation of a firing's cause
+	// Index the cause of the firing, so that the board keeps an invalidation of that cause. Below feature level 5 a firing has no
+	// Lineage, and the board may drop the invalidation.
+	if either := cmp.Or(f, old); either.GetLineage() != nil {
 		b.lineage.firings.move(keyOfFiring(either), old.GetLineage().GetCauseItem(), f.GetLineage().GetCauseItem())
 		b.lineage.firings.move(keyOfFiring(either), old.GetRef(), f.GetRef())
 		b.followMark(either.Ref)
@@ -116,7 +120,7 @@ func (x *Txn) FollowUpTriggers(wanted bool) {
 	}
 }
 
-// PostsFirings tells that the follow-up which posts owed items runs, and has firings left.
+// PostsFirings tells whether the board has both firings and the follow-up that posts their items.
 func (x *Txn) PostsFirings() bool { return x.b.firingBytes > 0 && x.followUp(triggersLeft, "") != nil }
 
 // OnlyTriggersLeft tells that the follow-up which posts owed items is the only one left. It runs after all others.
@@ -156,7 +160,8 @@ func (s *State) HasRoomForOwedItem(board string) (fits bool) {
 	return fits
 }
 
-// WithoutFirings runs f as if no firing took any memory. Enough of them would otherwise keep their own items out for ever.
+// WithoutFirings runs f as if no firing took any memory. Otherwise the firings could fill the memory budget, and their own items
+// would never fit.
 func (x *Txn) WithoutFirings(f func()) {
 	var held uint64
 	for name := range x.s.owing { // the sum does not depend on the order

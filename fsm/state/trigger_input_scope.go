@@ -8,13 +8,13 @@ import (
 	"raftboard/internal/fsm/triggerinput"
 )
 
-// The input of a triggered item holds a copy of what its cause says. Whoever may read the item but not the cause
-// gets the input without that copy, and without its files.
+// When a trigger posts an item, the item's input holds a copy of the cause, which is the record that fired the trigger. A reader
+// who may read the item but not the cause gets the input without that copy, and without its files.
 
 // KeyScope is the keys that a credential reaches. Nil is the whole board, with its messages and files.
 type KeyScope struct{ patterns []Pattern }
 
-// ScopeOf returns the scope of an actor's credential. One that has no record reaches nothing.
+// ScopeOf returns the scope of an actor's credential. A credential that the cluster has no record of reaches nothing.
 func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
 	if a.GetCredential() == "" {
 		return nil
@@ -41,6 +41,8 @@ func (s *KeyScope) Overlaps(p Pattern) bool {
 	return s == nil || slices.ContainsFunc(s.patterns, p.Overlaps)
 }
 
+// withholds tells whether e is the input of a triggered item whose cause is outside the scope. Such an input cites its cause
+// first.
 func (s *KeyScope) withholds(e *boardpb.Entry) bool {
 	if s == nil || !e.GetTriggered() || len(e.Cites) == 0 {
 		return false
@@ -77,7 +79,7 @@ func (b *Board) For(a *boardpb.Actor) *Board {
 	return &shown
 }
 
-// Scope is that of the actor that For was given.
+// Scope is the scope of the actor that was passed to Board.For.
 func (b *Board) Scope() *KeyScope { return b.reader }
 
 // AttachmentsAt returns the files of a version, or tells that it has some which the reader's scope does not reach.
@@ -91,6 +93,7 @@ func (b *Board) AttachmentsAt(key string, version uint64) (files []*boardpb.Atta
 	return e.GetAttachments(), false
 }
 
+// withhold returns a stored entry as the reader may see it. That is p itself unless something must be left out.
 func (b *Board) withhold(p *packed) *packed {
 	if b.reader == nil || p.lists&listsCites == 0 {
 		return p
@@ -105,8 +108,10 @@ func (b *Board) withholdKey(k *Key) *Key {
 	if b.reader == nil || k == nil {
 		return k
 	}
+	// A key in an append-only namespace that was never deleted has never been an item. It may have a million versions, so skip
+	// the walk.
 	if space := b.schema.Find(k.versions[0].key()); space != nil && space.Mode == boardpb.Mode_MODE_APPEND && k.deleted() == 0 {
-		return k // it never was an item, and may have a million versions
+		return k
 	}
 	shown := k
 	for i, p := range k.versions {

@@ -28,6 +28,7 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 		return origin
 	}
 	var e boardpb.Entry
+	// If the input has left the key's history, the board may still keep a separate ("spared") copy of it.
 	if p := k.version(l.PostedVersion); p == nil {
 		if spared := x.HeaderAt(key, l.PostedVersion); spared != nil {
 			copyEntry(&e, spared)
@@ -38,18 +39,22 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 	if e.Triggered && len(e.Cites) > 0 {
 		origin.Cause = e.Cites[0]
 	}
+	// Both the input and the lease may record a chain. The longer one counts.
 	if origin.Depth, origin.Chain = e.Depth, e.Chain; l.Lineage.GetDepth() > e.Depth {
 		origin.Depth, origin.Chain = l.Lineage.Depth, l.Lineage.Chain
 	}
 	return origin
 }
 
-// OriginOfCited is the deepest origin among the items that pass a test. It considers the items whose versions this Txn has
-// cited, and the triggered items whose causes it has cited.
+// OriginOfCited is the deepest origin among the items that pass a test. It considers two kinds of item: those of which this Txn
+// has cited a version, and those that a trigger posted because of a record that this Txn has cited.
 func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 	left := limits.MaxTriggers
+	// consider looks at the item of a version, and tells whether the search may go on. cause is "" for the first kind of item.
+	// For the second kind, it is the ref that must have caused the item.
 	consider := func(version, cause string) bool {
 		key, number := splitRef(strings.TrimPrefix(version, "kv:"))
+		// The cited key is no item, but it may hold work that was written under the claim of one.
 		if cause == "" && x.Lease(key) == nil {
 			key = x.HeaderAt(key, number).GetForClaim().GetKey()
 		}
@@ -69,7 +74,7 @@ func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 	return origin
 }
 
-// HeldItems lists up to limit posted items that a loop held before this Txn.
+// HeldItems lists up to limit posted items that a loop, which is a client's session, held before this Txn.
 func (x *Txn) HeldItems(loop string, limit int) (keys []string) {
 	var peek leasePeek
 	x.s.holdingsOf(x.b).Ascend(holding{loop: loop}, func(h holding) bool {
@@ -86,13 +91,15 @@ func (x *Txn) ItemsBefore(key string, rev uint64) Entries {
 	return Entries{currentOf(x.Space(key), (&past{rev: rev - 1}).key(x.Before(key)))}
 }
 
-// Invalidations calls each for the invalidations in the order of their refs, from one on. What this Txn staged does not show.
+// Invalidations calls each for the invalidations in the order of their refs, beginning at the ref from. What this Txn staged does
+// not show.
 func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) {
 	markTable.on(x.b).index.Ascend(from, func(_ string, r *Record[*boardpb.Invalidation]) bool { return each(r.newest()) })
 }
 
-// EndedBefore tells whether the last attempt at an item had ended before a rev. An edit may have given the item a later
-// rev since, so below feature level 5 its earlier states decide.
+// EndedBefore tells whether the last attempt at an item had ended before a rev. The item's own rev cannot tell, because an edit
+// may have raised it since. From feature level 5 on, the item records when it ended. Failing that, it must have had the same
+// generation and status just before rev as it has now.
 func (x *Txn) EndedBefore(key string, rev uint64) bool {
 	now, then := x.LeaseBefore(key), (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
 	if x.AtLevel(Level5) && lineage.StatusRev(now) < rev {

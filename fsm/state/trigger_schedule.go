@@ -16,11 +16,12 @@ import (
 
 const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
-// scheduleMemory is the price of a schedule besides that of any trigger: its texts and its spans at their limits.
+// scheduleMemory is what the memory budget counts for a schedule, on top of what it counts for any trigger. It covers the largest
+// allowed texts, and the longest list of time spans for which items were posted.
 const scheduleMemory = limits.MaxScheduleValueBytes + 2*limits.MaxScheduleTextBytes + 80*limits.MaxDueSpans
 
-// pausedBy returns a trigger as a fork or an import of its board gets it. A schedule is paused there, because the original
-// may still be running, and both would post.
+// pausedBy returns a trigger as a fork or an import of its board gets it. A schedule is paused there, because the original may
+// still be running, and both would post. Only a schedule has a Progress.
 func pausedBy(cause string, t *boardpb.Trigger) *boardpb.Trigger {
 	if t.Progress == nil || t.Progress.PausedBy != "" {
 		return t
@@ -30,7 +31,8 @@ func pausedBy(cause string, t *boardpb.Trigger) *boardpb.Trigger {
 	return t
 }
 
-// hasSoundCause checks what fires a trigger: a pattern or a schedule. Only the leader can read an expression and a zone.
+// hasSoundCause checks what fires a trigger: a pattern or a schedule. It does not parse a cron expression or look up a time zone,
+// because only the leader does that.
 func hasSoundCause(t *boardpb.Trigger) bool {
 	if t.Event != onSchedule {
 		_, why := ParsePattern(t.On)

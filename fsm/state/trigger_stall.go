@@ -21,14 +21,15 @@ type stallWatch struct {
 	trigger   *Record[*boardpb.Trigger]
 	on        Pattern
 	items     stall.Items
-	dueBefore int            // dueOrAsked as the running commit found it
-	asked     map[string]int // by the id of a wait: its unfinished items that match and have an assignee
+	dueBefore int            // the value of dueOrAsked before the current commit
+	asked     map[string]int // by the id of a job's wait: how many of its unfinished items match and have an assignee
 }
 
 // dueOrAsked grows when there is new work, for a worker or a person.
 func (w *stallWatch) dueOrAsked() int { return w.items.Due() + w.items.Questions }
 
-// countAsked adds an item of a wait to asked, or with sign -1 takes it away. The key may be "".
+// countAsked adds an item of a wait to w.asked, or with sign -1 takes it away. It ignores the key "". It also keeps AskingWaits,
+// the number of active waits that have such items.
 func (w *stallWatch) countAsked(b *board, wait, key string, sign int) {
 	if key == "" || !w.on.Match(key) {
 		return
@@ -54,9 +55,11 @@ func (w *stallWatch) followWait(id string, isActive bool) {
 	}
 }
 
-// watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
+// watchStalls makes the watch for a trigger, with the counts of its pattern's items. It reuses the counts of an earlier watch of
+// that pattern if there is one. With recounting it leaves them at zero, because the caller is about to count all items.
 func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
-	w := &stallWatch{trigger: trigger, on: on, asked: map[string]int{}, dueBefore: math.MaxInt} // counting items anew brings no new work
+	// dueBefore starts at its maximum, so that the first count does not look like new work.
+	w := &stallWatch{trigger: trigger, on: on, asked: map[string]int{}, dueBefore: math.MaxInt}
 	earlier := b.triggers.stalls
 	same := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.trigger == trigger && old.on.text == on.text })
 	alike := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.on.text == on.text })
@@ -92,7 +95,9 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 			news.Ended = true
 		case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
 			news.Ended = true
-			if l := x.Lease(ev.Key); l.GetPosted() && l.Attempts-l.EarlierAttempts-uint32(l.Generation-ev.Generation) == 1 { // it may be granted again already
+			// Was this the item's first attempt since it was last reopened? The item may have been granted again after the event,
+			// so the difference of the generations takes those later attempts away.
+			if l := x.Lease(ev.Key); l.GetPosted() && l.Attempts-l.EarlierAttempts-uint32(l.Generation-ev.Generation) == 1 {
 				news.FirstFailures++
 			}
 		}

@@ -2,9 +2,9 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// Prefetch loads the records that the steps of a work batch will probably read into the processor's cache. Otherwise each
-// step would wait for its own records, one after the other, whereas the loads of one short loop overlap. The result only
-// keeps the compiler from dropping the loads.
+// Prefetch loads records into the processor's cache: those that the steps of a work batch, such as completions and claims, will
+// probably read. Otherwise each step would wait for its own records, one after the other, whereas the loads of one short loop
+// overlap. The result only keeps the compiler from dropping the loads.
 //
 //go:noinline
 func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
@@ -16,6 +16,8 @@ func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
 			keys = append(keys, key)
 		}
 	}
+	// Each step may claim an item, probably from the same part of the queue as the last claim. So add one ready key for each
+	// step.
 	if ready, end := b.claimedLast, len(keys)+len(steps); ready != nil {
 		for i := range ready.byPriority {
 			ready.byPriority[i].Scan(func(next inLine) bool {

@@ -12,10 +12,10 @@ import (
 // The steps may share a Txn. Each runs the usual rules and takes a rev of its own, but the commit then takes all their
 // items through one stage at a time, whose code stays in the processor's cache.
 //
-// Sharing must change no answer and no record. A step cannot see what only the commit of an earlier one would derive
-// or set off, so steps share only while none of that matters. This file is the list of those conditions.
+// Sharing must change no answer and no record. But a commit updates indexes and sets off further work, and a step sees none of
+// that from the earlier steps of its Txn. So steps share only while none of that matters. This file lists the conditions.
 
-// stepBytes is more than a step adds to a board beside its result.
+// stepBytes is an upper bound on the bytes that a step adds to a board, apart from its result.
 const stepBytes = 16 << 10
 
 // earlierSteps is what the steps before the running one have staged.
@@ -30,15 +30,20 @@ func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
 func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
 	switch {
-	case x.changed == 0 && !x.commitHasNoSideEffects(): // only asked while nothing is staged
+	// This is checked only for the first step, while nothing is staged.
+	case x.changed == 0 && !x.commitHasNoSideEffects():
 		return false
 	case x.mayFire(step):
 		return false
-	case owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE, len(owner.Untold) > 0: // Untold lists lost leases that its answer must report
+	// Untold lists the leases that the session has lost, which the step's answer must report.
+	case owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE, len(owner.Untold) > 0:
 		return false
-	case !x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)): // only a commit prices what was staged
+	// Only a commit counts the memory of what was staged, so there must be room for all steps so far.
+	case !x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)):
 		return false
-	case o == nil: // a claim that joins a batch under a rule looks at the committed leases of its loop
+	// The step is no completion, so it may share only if it is a claim. On a board with budgets, a claim that adds an item to a
+	// job's batch may not, because it looks at the committed leases of its session.
+	case o == nil:
 		return step.GetClaimNext() != nil && (!step.Joins || x.b.budgets == 0)
 	}
 	return x.isPlainCompletion(o) && !x.othersWaitFor(o.Key)
@@ -51,11 +56,11 @@ func (x *Txn) isPlainCompletion(o *boardpb.Complete) bool {
 	switch {
 	case !isHeld(l), l.Generation != o.Generation: // the caller does not hold the item
 	case leaseTable.staged(x).lookup(o.Key) != nil: // an earlier step has changed the item
-	case hasLineage(l): // the rules of lineage read indexes that only a commit updates
+	case hasLineage(l): // the item comes from other records, and the rules for that read indexes that only a commit updates
 	case !k.Live(), len(k.versions) >= x.b.maxHistory(): // the key is deleted, or the result may push a version out of its history
 	case len(o.Cites)+len(o.Attachments) > 0: // only a commit indexes citations and files
 	case o.ResultsKey != "" && x.Key(o.ResultsKey) != nil: // the result goes to another key that has a history
-	case x.ItemReview(o.Key) != nil: // the completion may be only an offer
+	case x.ItemReview(o.Key) != nil: // the item may be under review, so that the result is only offered
 	default:
 		return true
 	}
@@ -67,12 +72,14 @@ func (x *Txn) othersWaitFor(key string) bool {
 	return x.AwaitedByName(key) || x.anyAwaited(x.b.rulesOf(key)) || x.mayUnblock(key, 1)
 }
 
-// mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included.
-// A shared commit would hide from a trigger on stalls that its pattern had no work until then. The board must be settled.
+// mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included. Such
+// a step needs its own commit: otherwise a trigger on stalls would not see that its pattern had no work until then. The board
+// must have no follow-ups, which are work that earlier commits have left over.
 func (x *Txn) mayUnblock(key string, ending int) bool {
 	if x.b.isAwaited(key) {
 		return true
 	}
+	// Either some item needs this one by name, or items wait (with --after) for a pattern whose last pending items end now.
 	return x.Lease(key).GetDependents() > 0 || x.b.after.followed > 0 &&
 		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
 }
@@ -82,7 +89,7 @@ func (x *Txn) mayUnblock(key string, ending int) bool {
 func (x *Txn) commitHasNoSideEffects() bool {
 	b := x.b
 	switch {
-	case !x.AtLevel(Level5):
+	case !x.AtLevel(Level5): // steps never share a Txn below this feature level
 	case x.AnyDue(), x.Unsettled(): // a deadline has passed, or a follow-up has work left
 	case !b.retentionPutOff && b.schema.Retains(): // retention runs after each commit
 	case !b.rules.empty() && x.T() < x.s.cluster.GraceUntilMs: // during the grace after an election, a grant can make the deadline of a rate due
@@ -164,8 +171,9 @@ func (x *Txn) discardSteps() {
 	x.b.taken, x.earlier = x.b.taken[:0], earlierSteps{}
 }
 
-// needsPromptRetention tells whether retention must run after each of some steps. If one fires a trigger, the new item
-// may need the room. If one unblocks an item that comes after others, its grant must say how many inputs are gone.
+// needsPromptRetention tells whether retention, which removes old done items, must run after each of these steps. If a step fires
+// a trigger, the new item may need the room. If a step unblocks an item that comes after others, the grant of that item must say
+// how many of its inputs are gone.
 func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
 	followed := x.b.after.followed > 0
 	if !followed && !x.HasTriggers() {
@@ -180,8 +188,9 @@ func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
 	})
 }
 
-// PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
-// so that one commit removes them all. A board that may need their room removes them after each step.
+// PutOffRetention calls run, which runs some steps of a batch. Each completion may push an older done item over the limit of
+// retention. Those items are removed only after the last step, so that one commit removes them all. A board that may need their
+// room still removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
 	b := s.boards[name]
 	mayPutOff := b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 // the items that triggers owe may need the room
