@@ -8,19 +8,19 @@ type staged[V any] struct {
 	list []stagedChange[V]
 	find map[string]int // from a key to its index in list plus 1; filled once there are more than stagedList changes
 
-	lastKey   string // the key that was last looked up in find: an operation asks many times
-	lastPlace int
+	lastKey   string          // the key that was last looked up in find, because an operation asks for the same key many times
+	lastPlace int             // what find has for lastKey
 	seen      stagedChange[V] // the last answer of orStored
 }
 
 type stagedChange[V any] struct {
 	key  string
 	v    V
-	drop bool
+	drop bool // the change deletes the key
 }
 
 const (
-	stagedList = 12
+	stagedList = 12             // up to so many changes, lookup searches the list
 	stagedKept = 2 * MaxEnqueue // up to so many changes, the next Txn reuses the list and the map
 )
 
@@ -55,6 +55,7 @@ func (c *staged[V]) orStored(key string, stored func(string) V) V {
 	return c.seen.v
 }
 
+// put stages v as the value of a key. If drop is true, it stages the deletion of the key.
 func (c *staged[V]) put(key string, v V, drop bool) {
 	c.seen.key, c.seen.v = key, v
 	if at := c.lookup(key); at != nil {
@@ -67,6 +68,7 @@ func (c *staged[V]) put(key string, v V, drop bool) {
 	if c.find == nil {
 		c.find = make(map[string]int, cap(c.list))
 	}
+	// Add the changes that the map lacks. The first time, those are all of them.
 	for i := len(c.find); i < len(c.list); i++ {
 		c.find[c.list[i].key] = i + 1
 	}

@@ -31,9 +31,11 @@ func (s *State) shareValues() (stop func()) {
 	return func() { s.values = store }
 }
 
-// moveValue returns an entry with its value in the store, or p if the value does not belong there.
+// moveValue returns a copy of the entry p whose value lies in the store. It returns p itself if the store does not take that
+// value.
 func (s *State) moveValue(p *packed) *packed {
-	isShort := p.size > 0 && !s.storeTakes(int(p.size)) // which needs no decoding
+	// The size of the whole record, if it is known, can rule the store out without decoding the value's length.
+	isShort := p.size > 0 && !s.storeTakes(int(p.size))
 	if isShort || !s.storeTakes(p.valueLength()) {
 		return p
 	}
@@ -51,7 +53,7 @@ func (s *State) ownValue(p *packed) *packed {
 	return p
 }
 
-// addVersion and removeVersion keep the totals of a board.
+// addVersion adds a version of a key to the board's totals of bytes. removeVersion subtracts it again.
 func (h *head) addVersion(e *boardpb.Entry) {
 	h.liveBytes += EntryBytes(e)
 	h.large.Add(len(e.Value))
@@ -60,11 +62,12 @@ func (h *head) addVersion(e *boardpb.Entry) {
 func (h *head) removeVersion(p *packed) {
 	h.liveBytes -= p.entryBytes()
 	h.large.Remove(p.valueLength())
-	if planted.Bug("M69") && p.apart() != nil { // the bug: its space is freed now, although Views still show it
+	// Tests can switch this bug on: it frees the value's space now, although Views still show the value.
+	if planted.Bug("M69") && p.apart() != nil {
 		planted.Noted(p.apart().value).(func())()
 	}
 }
 
-// ForgetReplaced frees some of the replaced records that only Views below a log index show, and tells whether there may be
-// more. Each log entry does that too.
+// ForgetReplaced frees some of the old records that newer ones have replaced, if only Views below the log index floor show them.
+// It tells whether there may be more. Applying a log entry also frees some.
 func (s *State) ForgetReplaced(floor uint64) (more bool) { return s.garbage.collect(floor) }

@@ -3,8 +3,8 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // The header of a version is its Entry without the value. Reading one never touches the disk, so a walk over many
-// keys should read headers, and values only of what it shows. A short value is left out too, so that code which
-// needs it fails on every node alike.
+// keys should read headers, and load only the values that it shows. A header also lacks a short value, which is in memory.
+// Code that wrongly expects a value in a header then fails on every node alike.
 
 // header decodes the header of a version into a new message. It returns nil if p is nil.
 func (p *packed) header() *boardpb.Entry {
@@ -46,8 +46,9 @@ func (b *Board) HeaderAt(key string, version uint64) *boardpb.Entry {
 	return b.packedAt(key, version).header()
 }
 
-// AnyHeader tells whether a version of a key passes a test. It looks at the versions since the key's last delete, and at
-// the committed ones that are spared. It reuses the header between calls.
+// AnyHeader tells whether a version of a key passes a test. It looks at the versions since the key's last delete. It also looks
+// at the committed versions that are spared: those that have left the key's history, but are kept because an item refers to them.
+// It reuses the header between calls.
 func (x *Txn) AnyHeader(key string, test func(*boardpb.Entry) bool) (found bool) {
 	var e boardpb.Entry
 	fails := func(p *packed) bool {

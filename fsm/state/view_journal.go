@@ -17,7 +17,8 @@ func (b *board) startJournal(s *State) {
 // Journal is the place in the board's journal up to which this View shows the changes.
 func (b *Board) Journal() journal.Position { return b.journal }
 
-// TextIDs lists all keys, messages and files as the journal names them, until each answers false.
+// TextIDs calls each for all keys, messages and files, with the ids that they have in the journal. If each returns false, it
+// skips the rest of that table.
 func (b *Board) TextIDs(each func(table journal.Table, id string) bool) {
 	listIDs(b, entryTable, journal.Entries, each)
 	listIDs(b, messageTable, journal.Messages, each)

@@ -7,7 +7,8 @@ import (
 
 // This file has the reads with which a search of a board avoids loading large values from disk.
 
-// SparedVersions lists the spared versions of a key below one, the newest first. Unlike Spared, it leaves the values unread.
+// SparedVersions lists the spared versions of a key whose numbers are less than below, the newest first. A spared version has
+// left the key's history, but is kept because an item refers to it. Unlike Spared, this method leaves the values unread.
 func (b *Board) SparedVersions(key string, below uint64) (spared Entries) {
 	table := sparedTable.in(b.published)
 	if table.len() == 0 {
@@ -25,8 +26,9 @@ func (b *Board) SparedVersions(key string, below uint64) (spared Entries) {
 	return spared
 }
 
-// Copied tells whether a trigger has copied the reason or the value of its cause into an input. e may be only the header
-// of that input. Readers ask this of every such input, so a record whose value lies on disk remembers the answer.
+// Copied looks at e, the input of an item that a trigger has posted. It tells whether the trigger has copied into that input the
+// reason or the value of the event that set the trigger off. e may be only a header, which is an entry without its value.
+// Readers ask this of every such input, so a record whose value lies on disk keeps the answer in memory.
 func (b *Board) Copied(e *boardpb.Entry) (reason, value bool) {
 	if e.Value == nil {
 		p := b.packedAt(e.Key, e.Version)
@@ -38,7 +40,7 @@ func (b *Board) Copied(e *boardpb.Entry) (reason, value bool) {
 	return triggerinput.HasCopiedReason(e.Value), triggerinput.HasCopiedValue(e.Value)
 }
 
-// noteCopied prepares a record for Copied.
+// noteCopied stores the answer of Copied as two bits in p.lists.
 func (p *packed) noteCopied(e *boardpb.Entry) {
 	if e.Triggered && triggerinput.HasCopiedReason(e.Value) {
 		p.lists |= copiedReason

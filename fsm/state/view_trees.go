@@ -2,8 +2,9 @@ package state
 
 // publishedTrees are the B-trees that a View holds of one board.
 //
-// Dozens of packages use a View, and would each compile the methods of the trees' nodes (see containers.go). So a View
-// holds its trees as any, and the two accessors below are functions instead of methods.
+// Dozens of packages use a View. If its fields or methods mentioned the generic types of the trees, each of those packages
+// would compile the methods of the trees' nodes (see containers.go). So a View holds its trees in fields of type any, and
+// treesOf and boardsOf are functions instead of methods.
 type publishedTrees struct {
 	citing      *stringSet
 	said        *stringSet
@@ -30,7 +31,7 @@ func boardsOf(v *View) *boardMap {
 	return v.boards.(*boardMap)
 }
 
-// newPublished makes one allocation, because every entry of the log pays for it.
+// newPublished joins p and its trees in a single allocation, because it runs for every entry of the log.
 func newPublished(p published, trees publishedTrees) *published {
 	both := &struct {
 		published

@@ -9,10 +9,10 @@ import (
 
 // patternLine is the queue of the claims that wait for an item of one pattern, the oldest first.
 type patternLine struct {
-	numbers []string // keys of the table of waits, rising
+	numbers []string // the numbers of the waits, as keys of waitTable, in ascending order
 }
 
-// followPatternWait adds a wait to the line of its pattern, or takes it out.
+// followPatternWait adds a wait to the line of its pattern if there is true. Otherwise it takes the wait out.
 func (b *board) followPatternWait(w *boardpb.Wait, there bool) {
 	lines := &b.wanted.byPattern
 	p, _ := ParsePattern(w.Next.Pattern) // checked when it was claimed
@@ -36,10 +36,10 @@ func (x *Txn) AwaitedByPattern(key string) (found bool) {
 	return found
 }
 
-// PatternWaits finds the waiting claims of patterns for a Txn that serves one after the other.
+// PatternWaits finds the claims that wait for an item of a pattern. A Txn uses it to serve several such claims in a row.
 type PatternWaits struct {
 	x      *Txn
-	passed map[lineFor]int // how many at the head of a line are known to have ended, or to be of another name
+	passed map[lineFor]int // how many waits at the head of a line First has already ruled out
 }
 
 // lineFor is a line as the items of one assignee see it.
@@ -48,12 +48,13 @@ type lineFor struct {
 	assignee string
 }
 
-// PatternWaits is valid until the Txn commits or discards. A wait that the Txn began does not show.
+// PatternWaits returns a finder that is valid until the Txn commits or discards. It does not see the waits that the Txn began.
 func (x *Txn) PatternWaits() PatternWaits { return PatternWaits{x: x} }
 
-// First is the oldest wait whose pattern matches the key, or nil. If the item has an assignee, only its waits count.
+// First is the oldest wait whose pattern matches the key, or nil. If the item has an assignee, only that assignee's waits count.
 func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
 	first, staged, table := "", waitTable.staged(ws.x), waitTable.on(ws.x.b)
+	// passes tells whether to skip a wait: either this Txn has ended it, or its claimant may not have the item.
 	passes := func(number string) bool {
 		if staged.lookup(number) != nil || assignee == "" {
 			return staged.lookup(number) != nil
@@ -80,7 +81,7 @@ func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
 	return w
 }
 
-// NextWait is the first wait behind a number, or nil. What this Txn staged does not show.
+// NextWait returns the first wait whose number is greater than behind, or nil. What this Txn staged does not show.
 func (x *Txn) NextWait(behind uint64) (w *boardpb.Wait) {
 	waitTable.on(x.b).index.Ascend(numberKey(behind+1), func(_ string, r *Record[*boardpb.Wait]) bool {
 		w = r.newest()

@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A client may wait for changes since a rev that is further back than the feed of events reaches, or than one command
-// should read of it. From feature level 3 on, the records that it watches then show whether it has missed anything.
+// A client may wait for changes since an old rev. The feed of events may no longer reach back to that rev, or may have too many
+// events since then for one command to read. From feature level 3 on, the board then looks at the watched records themselves,
+// to see whether the client has missed anything.
 
 // sinceCheck looks for records that changed after a rev. It gives up when it has looked at too many.
 type sinceCheck struct {
@@ -15,7 +16,7 @@ type sinceCheck struct {
 	names Pattern
 	loop  string // the waiting session, whose own writes are no news
 	rev   uint64
-	left  int
+	left  int // how many more records it may look at
 }
 
 // unchangedSince tells whether the committed records prove that no other loop changed what is watched after a rev.
@@ -61,11 +62,12 @@ func (c *sinceCheck) noneForgotten() bool {
 	if c.b.head.forgottenRev <= c.rev {
 		return true
 	}
+	// The board may have forgotten keys since the rev. Only a single watched key is safe, if its record reaches back to the rev.
 	k, _ := entryTable.on(c.b).get(c.names.text)
 	return k != nil && k.versions[0].Rev <= c.rev
 }
 
-// versionsAreKnown tells whether each version after the rev is retained, and is the loop's own.
+// versionsAreKnown tells whether the board still has each version of k after the rev, and the waiting loop wrote them all.
 func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 	var e boardpb.Entry
 	for i := len(k.versions) - 1; i >= 0; i-- {
@@ -76,10 +78,12 @@ func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 			return false
 		}
 	}
+	// All retained versions are after the rev. None is missing only if the oldest of them is the first that the key ever had.
 	return e.First
 }
 
-// invalidationsAreOld rules out invalidations, which change no version.
+// invalidationsAreOld tells whether no other loop has invalidated a watched key after the rev. That needs a check of its own,
+// because an invalidation writes no new version.
 func (c *sinceCheck) invalidationsAreOld() bool {
 	from, old := Ref{Kind: RefKey, Key: c.names.Prefix()}.String(), true
 	markTable.on(c.b).index.Ascend(from, func(text string, r *Record[*boardpb.Invalidation]) bool {
@@ -94,8 +98,8 @@ func (c *sinceCheck) invalidationsAreOld() bool {
 	return old
 }
 
-// deskIsSilent tells whether no watched desk has a message after the rev. It goes back from the newest message.
-// It cannot miss an archived message, because that has left a later summary at its desk.
+// deskIsSilent tells whether no watched desk (a channel of the transcript) has a message after the rev. It goes back from the
+// newest message. Archiving cannot hide news, because the desk of an archived message has a later message that summarizes it.
 func (c *sinceCheck) deskIsSilent() bool {
 	silent := true
 	messageTable.on(c.b).index.Reverse(func(_ string, r *Record[*boardpb.Posted]) bool {

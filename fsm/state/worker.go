@@ -9,7 +9,7 @@ import (
 // A worker is a process that runs jobs, and has one or more loops, which are its sessions on the board. Each of its slots
 // runs one job at a time. This file indexes the workers, and stores their streaks: the records of their failures in a row.
 
-var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: by worker; each goes with its worker's last loop
+var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: by worker; a streak is dropped with its worker's last loop
 
 func (e *encoder) failureStreak(board string, v *boardpb.FailureStreak) Sum {
 	e.start('k', board)
@@ -122,7 +122,7 @@ func (b *Board) FailureStreak(l *boardpb.Loop) *boardpb.FailureStreak {
 	return v
 }
 
-// StreakNamed returns the record of a worker or of a slot, or nil. Change only a copy of it.
+// StreakNamed returns the streak of a worker or of a slot, or nil. Change only a copy of it.
 func (x *Txn) StreakNamed(name string) *boardpb.FailureStreak {
 	v, _ := lookup(x, streakTable, name)
 	return v
@@ -144,10 +144,11 @@ func (x *Txn) FailureStreaks(each func(*boardpb.FailureStreak)) {
 	})
 }
 
-// PutFailureStreak stages a streak, or ends one that has neither failures nor a history.
+// PutFailureStreak stages a streak. If the streak has neither failures nor a history, it deletes the streak instead.
 func (x *Txn) PutFailureStreak(v *boardpb.FailureStreak) {
 	streakTable.put(x, v.Worker, v, v.Failures == 0 && v.History == nil)
 }
 
-// HasAttemptRecords is false on a board where no worker has a record and no job has reported, so that claims and completions there cost no more.
+// HasAttemptRecords tells whether the board has any log of an attempt or any streak. If it has none, claims and completions can
+// skip the work on those records.
 func (x *Txn) HasAttemptRecords() bool { return !isEmpty(x, logTable) || !isEmpty(x, streakTable) }

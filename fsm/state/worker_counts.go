@@ -48,6 +48,7 @@ func (b *Board) ItemCounts(p Pattern, each func(*boardpb.ItemCounts)) {
 		if p.Match(key) {
 			each(v)
 		}
+		// Stop at the end of the keys with the prefix. A pattern without a star is one key, so stop at that key.
 		return strings.HasPrefix(key, prefix) && (!literal || key < p.text)
 	})
 }

@@ -11,8 +11,8 @@ import (
 // forgotten the attempt. So the owner and the totals of such an unlisted attempt stay in the table of logs, under an id
 // of their own.
 
-// maxUnlisted is how many completed unlisted attempts a board keeps, and again how many others. The two have separate
-// limits, because a fast queue would otherwise push out the attempt of a worker that is cut off.
+// maxUnlisted is how many completed unlisted attempts a board keeps. It keeps the same number of other unlisted attempts. With
+// one limit for both, the completions of a fast queue would push out the attempt of a worker that has lost its connection.
 const maxUnlisted = 10_000
 
 const unlistedSuffix = "u"
@@ -23,9 +23,11 @@ func (x *Txn) UnlistedAttempt(key string, generation uint64) *boardpb.AttemptLog
 	return v
 }
 
-// keepUnlisted records the attempts that a lease stops listing, or all of them if the item's counts go.
+// keepUnlisted runs when an item's lease changes from old to l, and records the attempts that l no longer lists. If all is true,
+// the item's counts are being deleted, so it records the listed attempts too.
 func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
 	budgeted := x.underBudget(old.Key)
+	// From feature level 6 on, a late report also adds to the sums of an item that is still on the board.
 	summed := !all && l.GetPosted() && x.AtLevel(Level6)
 	if !budgeted && !summed {
 		return
@@ -33,7 +35,8 @@ func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
 	item := x.ItemCounts(old.Key)
 	for _, p := range slices.Concat(old.Previous, l.GetPrevious()) {
 		leaves := all || !listsAttempt(l, p.Generation)
-		mayReport := budgeted || !endedByHolder(p) // a holder sends its counts with its ending
+		// A holder that ends its attempt sends its counts at that time. A later report from it matters only to a budget.
+		mayReport := budgeted || !endedByHolder(p)
 		if !leaves || !mayReport || x.UnlistedAttempt(old.Key, p.Generation) != nil {
 			continue
 		}
@@ -59,7 +62,7 @@ func addedOf(item *boardpb.ItemCounts, generation uint64) []*boardpb.Count {
 	return nil
 }
 
-// totalsOf has an attempt's total for each name of its item.
+// totalsOf returns one attempt's total for each count that its item has, such as money or tokens.
 func totalsOf(item *boardpb.ItemCounts, generation uint64) (totals []*boardpb.Count) {
 	at := slices.IndexFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == generation })
 	for i, name := range item.GetNames() {
@@ -75,6 +78,7 @@ type unlistedIndex struct {
 	completed, others stringMap // from the time of the end to the id
 }
 
+// follow adds a record to the index, or with sign -1 takes it out.
 func (in *unlistedIndex) follow(v *boardpb.AttemptLog, sign int) {
 	in.memory += sign * (logMemory + 4*len(v.Key) + logPieceMemory*(len(v.Unlisted.Counts)+len(v.Unlisted.Added)))
 	byAge := &in.others
@@ -88,7 +92,8 @@ func (in *unlistedIndex) follow(v *boardpb.AttemptLog, sign int) {
 	}
 }
 
-// trimUnlisted drops the oldest ones. It runs in the commit, when the index has those of this Txn.
+// trimUnlisted drops the oldest records of byAge until at most maxUnlisted are left. It runs in the commit, when the index
+// already includes the records of this Txn.
 func (x *Txn) trimUnlisted(byAge *stringMap) {
 	for byAge.Len() > maxUnlisted {
 		_, id, _ := byAge.Min()

@@ -9,9 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The log of an attempt holds the end of its output, and its progress. Logs have a share of the memory beside the memory
-// budget, so they never cause a refusal. The oldest go when that share is used up. A closed board must keep its digest, so
-// its logs stay, and count against the memory budget instead.
+// The log of an attempt holds the end of its output, and its progress. Logs have their own share of memory, on top of the memory
+// budget, so they never cause a refusal. The oldest logs are dropped when that share is used up. The digest (checksum) of a
+// closed board must not change, so its logs stay, and count against the memory budget instead.
 const (
 	logShare       = 16 // the share is 1/16 of the memory budget
 	maxLogMemory   = 256 << 20
@@ -26,6 +26,8 @@ func logID(key string, generation uint64) string {
 	return string(binary.BigEndian.AppendUint64(append(append(make([]byte, 0, 96), key...), 0), generation))
 }
 
+// idOfLog returns the id of a record in logTable. Besides logs, that table holds records for the budgets: of attempts that their
+// items no longer list (Unlisted), and of attempts that were lost (Lost).
 func idOfLog(v *boardpb.AttemptLog) string {
 	if v.Unlisted != nil {
 		return logID(v.Key, v.Generation) + unlistedSuffix
@@ -39,7 +41,7 @@ func idOfLog(v *boardpb.AttemptLog) string {
 // logIndex is derived from a board's logs.
 type logIndex struct {
 	memory   int
-	byAge    stringMap // to their ids
+	byAge    stringMap // from the age of a log to its id
 	unlisted unlistedIndex
 	lost     lostIndex
 }
@@ -47,6 +49,7 @@ type logIndex struct {
 // follow adds a log, or with sign -1 takes it out. The logs of running attempts are dropped last, because the oldest of
 // them may be that of a job that hangs.
 func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
+	// v is nil, or it is the record in which TrimLogs notes how far it has got.
 	if v.GetKey() == "" {
 		return
 	}
@@ -65,6 +68,7 @@ func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	in.memory += sign * (logMemory + logPieceMemory*len(v.Output) + int(allocated(uint64(bytes))))
 	age := uint64(v.WallMs)
 	if !v.Ended {
+		// The top bit sorts a running attempt after all that have ended.
 		age |= 1 << 63
 	}
 	if id := idOfLog(v); sign > 0 {
@@ -117,7 +121,8 @@ func (s *State) noteLogs(board string, memory int) {
 func (s *State) TrimLogs() {
 	for n := 0; n < logsPerTrim && s.logMemory > 0 && uint64(s.logMemory) > min(BudgetOf(s.cluster).Bytes/logShare, maxLogMemory); n++ {
 		var oldest, board, id string
-		for name := range s.logging { // the least one does not depend on the order
+		// The map's random order does no harm, because ties between ages are broken by the board's name.
+		for name := range s.logging {
 			age, first, _ := s.boards[name].logs.byAge.Min()
 			isOldest := board == "" || cmp.Or(strings.Compare(age, oldest), strings.Compare(name, board)) < 0
 			if !s.Paused(name) && isOldest {
@@ -130,6 +135,8 @@ func (s *State) TrimLogs() {
 		x := s.BeginTxn(board, nil)
 		dropped, _ := lookup(x, logTable, id)
 		logTable.put(x, id, nil, true)
+		// The record with the empty key has the time of the newest dropped log. It tells readers that a missing log may have been
+		// dropped.
 		x.PutAttemptLog(&boardpb.AttemptLog{WallMs: max(dropped.WallMs, x.AttemptLog("", 0).GetWallMs())})
 		x.Commit()
 	}
@@ -160,13 +167,16 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 	logTable.put(x, idOfLog(v), v, false)
 }
 
-// forgetAttempts drops the logs and notes of the attempts that a lease no longer lists, and the counts and review of an item that is gone.
+// forgetAttempts runs when a lease changes from old to l, either of which may be nil. It drops the logs and notes of the attempts
+// that l no longer lists, and the counts and review of an item that is gone.
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
 	x.markDoubtfulResult(old, l)
 	x.forgetSpentSteps(old, l)
 	x.forgetRepeatedStep(old, l)
 	forgetRetries(l)
+	// replaced says that the record was deleted, or that an item was posted to the key or removed from it. Otherwise an attempt
+	// can leave the lease's list only if that list is full.
 	replaced := l == nil || old.GetPosted() != l.Posted
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return

@@ -11,7 +11,8 @@ import (
 
 const retriesTag = 55 // the number of the field in a Lease
 
-// forgetRetries runs for each new state of a lease. What an item remembers of its failures goes with its count of attempts.
+// forgetRetries runs for each new state of a lease. It clears Retries when the item is done or its count of attempts is back at
+// 0.
 func forgetRetries(l *boardpb.Lease) {
 	if l.GetRetries() != nil && (l.Attempts == 0 || isDone(l)) {
 		l.Retries = nil

@@ -22,7 +22,8 @@ var jobStepTable = new(plainTable[storedStep]) // constant: by item and name
 
 const (
 	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
-	// So many steps of an item go even if the work budget of the log entry is spent, because a follow-up holds up all claims.
+	// So many steps of an item are dropped even if the log entry has spent its budget of work. The rest is left to a follow-up: a
+	// task that the board continues in later entries. That is worth avoiding, because a follow-up holds up all claims.
 	stepsDroppedAtOnce = 16
 )
 
@@ -30,7 +31,7 @@ func jobStepID(key, name string) string { return key + "\x00" + name }
 
 func idOfJobStep(v *boardpb.JobStep) string { return jobStepID(v.Key, v.Name) }
 
-// storedStep is a step, without its value if that is in the store.
+// storedStep is a step. If its value is large and lies in the store of values, JobStep lacks the value and apart refers to it.
 type storedStep struct {
 	*boardpb.JobStep
 	apart *values.Ref
@@ -84,7 +85,8 @@ func jobStepBytes(v storedStep) uint64 {
 	return uint64(jobStepOverhead + 2*(len(v.Key)+len(v.Name)) + v.valueLength())
 }
 
-// StepGrowth is how many more live bytes the board would have with these steps, whose names differ.
+// StepGrowth is how many more live bytes the board would have after storing the steps of o. No two of them may have the same
+// name.
 func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 	var before, after uint64
 	for _, step := range o.Steps {
@@ -97,7 +99,8 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 
 // PutStep stages a step of a held item, or drops it if it has no value.
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
-	if !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) { // a job may post a notice of a failure, and then give up
+	// A step that records a post does not count as progress, because a job may post a notice of a failure and then give up.
+	if !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) {
 		x.noteProgress(l)
 		if len(step.Value) > 0 {
 			x.noteNewestWork(l.Key, step.Name)
@@ -122,14 +125,15 @@ func (x *Txn) dropStep(id string) {
 	}
 }
 
-// eachStep visits the committed steps of an item, from a name on.
+// eachStep visits the committed steps of an item in the order of their names, starting at the name from.
 func (x *Txn) eachStep(key, from string, each func(id string, v storedStep) bool) {
 	jobStepTable.on(x.b).index.Ascend(jobStepID(key, from), func(id string, r *Record[storedStep]) bool {
 		return r.newest().Key == key && each(id, r.newest())
 	})
 }
 
-// firstStep is nil if an item has no steps, or if they are being dropped. It may lack its value.
+// firstStep returns the first step of an item, possibly without its value. It returns nil if the item has no steps, or if they
+// are being dropped.
 func (x *Txn) firstStep(key string) (step *boardpb.JobStep) {
 	x.eachStep(key, "", func(id string, _ storedStep) bool {
 		stored, _ := lookup(x, jobStepTable, id)
@@ -158,7 +162,8 @@ func (x *Txn) LacksSteps(key string) bool {
 	return !found
 }
 
-// ForgetSteps makes the next attempt at an item start afresh. If the item is suspended, the caller must then put it.
+// ForgetSteps makes the next attempt at an item start afresh. If the item is suspended, the caller must then store its lease
+// again.
 func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 	x.forgetWaits(l)
 	if !isEmpty(x, jobStepTable) {
@@ -166,7 +171,8 @@ func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 	}
 }
 
-// dropSteps drops the steps of the generations up to that of f, and leaves a follow-up for those that do not fit.
+// dropSteps drops the steps of the item f.Key whose generation is at most that of f.Made. If the log entry's budget of work runs
+// out, it leaves a follow-up for the rest.
 func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 	next, seen := "", 0
 	x.eachStep(f.Key, f.From, func(id string, v storedStep) bool {
@@ -185,23 +191,27 @@ func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 }
 
 // forgetSpentSteps drops the steps that no later attempt may use. It runs when the record of an item changes from old
-// to l, which is nil if the record goes.
+// to l. l is nil if the record is deleted.
 func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 	if old == nil || isEmpty(x, jobStepTable) && isEmpty(x, jobWaitTable) {
 		return
 	}
 	var spent bool
 	switch {
+	// The record is deleted, or the item has just been completed or removed.
 	case l == nil, isDone(l) && !isDone(old), old.Posted && !l.Posted:
 		spent = true
+	// A new attempt cannot use steps that rest on older results of the item's prerequisites.
 	case isHeld(l):
 		spent = l.Generation != old.Generation && len(l.Needs)+len(l.After) > 0 && x.hasNewerResults(l)
+	// The item is new, or its prerequisites were edited.
 	case l.Posted:
 		spent = !old.Posted || !slices.Equal(old.Needs, l.Needs) || !slices.Equal(old.After, l.After)
 	default: // a key without an item may serve as a lock, whose next holder has other work
 		spent = isHeld(old) && (l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED || x.Key(l.Key).Deleted())
 	}
-	if planted.Bug("M66") && l.GetEndedBy() == boardpb.EndedBy_ENDED_BY_EXPIRED { // the bug: the steps go with the lease
+	// Tests can switch this bug on: it drops the steps when a lease expires.
+	if planted.Bug("M66") && l.GetEndedBy() == boardpb.EndedBy_ENDED_BY_EXPIRED {
 		spent = true
 	}
 	if spent {
@@ -209,8 +219,8 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 	}
 }
 
-// hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. Every grant
-// asks this, so all of those steps rest on the same results.
+// hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. It looks at only one
+// step. That is enough, because this check runs at every grant, so all steps of an item rest on the same results.
 func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 	if !x.HasSteps(l.Key) {
 		return false
@@ -236,7 +246,8 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 	return false
 }
 
-// Steps visits the steps of an item in the order of their names, from one on, until each returns false.
+// Steps visits the steps of an item in the order of their names, starting at the name from, until each returns false. It skips
+// the steps that a follow-up has yet to drop.
 func (b *Board) Steps(key, from string, each func(*boardpb.JobStep) bool) {
 	dropping, _ := followUpTable.in(b.published).get(followUpID(stepsLeft, key), b.at)
 	jobStepTable.in(b.published).ascend(jobStepID(key, from), b.at, func(_ string, v storedStep) bool {
@@ -267,7 +278,8 @@ func (s *soundness) jobSteps() {
 	})
 }
 
-// withoutSteps is a board's head for a backup that leaves its steps out.
+// withoutSteps takes r, the record of a board's head, and returns it with the bytes of the board's steps subtracted. It is for a
+// backup that leaves the steps out.
 func withoutSteps(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	if b == nil || jobStepTable.in(b.published).len() == 0 {
 		return r

@@ -15,7 +15,8 @@ func (x *Txn) forgetRepeatedStep(old, l *boardpb.Lease) {
 	}
 	removed := old.GetPosted() && !l.Posted
 	newAttempt := isHeld(l) && l.Generation != old.GetGeneration()
-	// Such a step may contain the repeated call, which an attempt that skips the step never sees.
+	// A step that was stored after the repeat may contain the repeated call. A new attempt skips that step, so it would use the
+	// wrong work without noticing the repeat.
 	resumesFromIt := l.StoredAfterRepeat && x.HasSteps(l.Key)
 	if removed || newAttempt && !resumesFromIt {
 		l.RepeatedStep, l.StoredAfterRepeat = "", false
@@ -38,7 +39,8 @@ func (r *reader) repeatedStep(l *boardpb.Lease) {
 	l.StoredAfterRepeat = r.added(storedAfterRepeatTag) != 0
 }
 
-// stepNamesMemory is the price of the names of steps and waits in a lease, which may be nil, and in so many of its earlier states.
+// stepNamesMemory is what the names of steps and waits in a lease count against the memory budget. It counts them once for the
+// lease, and once for each of its earlier states. l may be nil.
 func stepNamesMemory(l *boardpb.Lease, earlierStates int) int {
 	return (len(l.GetRepeatedStep()) + len(l.GetKeptWork()) + len(l.GetDoubtfulWait())) * (1 + earlierStates)
 }

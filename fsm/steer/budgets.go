@@ -15,8 +15,8 @@ func compareBudgets(a, b *boardpb.QueueBudget) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.PerMs, b.PerMs))
 }
 
-// setBudgets applies budgets to the copy of a rule, and returns a phrase for each change. A budget without a limit
-// removes the one of its name and window. Only an operator may change a budget that an operator has set.
+// setBudgets applies budgets to the copy of a rule, and returns a phrase for each change. A budget without a limit removes the
+// existing budget with the same name and time window. Only an operator may change a budget that an operator has set.
 func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
 	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	before := rule.Budgets
@@ -34,6 +34,7 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall(), PerJob: estimateOf(before, b.Name)})
 		}
 		switch s := proto.CloneOf(rule.Budgets[at]); {
+		// Nothing changes. But an operator who repeats somebody else's budget takes it over, in the default case.
 		case proto.Equal(s.Budget, b) && (s.ByOperator || !operator):
 			continue
 		case s.ByOperator && !operator:
@@ -51,7 +52,7 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 	return changes, nil
 }
 
-// estimateOf is the estimated cost of one job, which the budgets of one name share, or 0.
+// estimateOf returns the estimated cost of one job for the budgets with this name, or 0. They all have the same estimate.
 func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	for _, s := range budgets {
 		if s.Budget.Name == name {
@@ -61,7 +62,8 @@ func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	return 0
 }
 
-// setEstimates changes the estimates in the list that setBudgets has copied, and returns a phrase for each change.
+// setEstimates sets the estimated costs of one job, and returns a phrase for each change. It writes into rule.Budgets, so it must
+// run after setBudgets, which makes a copy of that list.
 func setEstimates(x *state.Txn, rule *boardpb.QueueRule, estimates []*boardpb.Count) (changes []string, refusal *boardpb.Result) {
 	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	for i, e := range estimates {

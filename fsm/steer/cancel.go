@@ -20,12 +20,15 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 	c := canceller{newStep(x, op.Items, ready, delayed, blocked, held, parked), op, map[string]bool{}}
 	takesCancelled := len(op.Items.Statuses) == 0 || slices.Contains(c.statuses, cancelled)
 	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
-	// An item that is cancelled already may have dependents left: from the step before, or from a cancel without them.
+	// The last two arguments make run also visit an item that is cancelled already, if it has dependents left to cancel. The step
+	// before may have left them, or an earlier cancel that did not include dependents.
 	r := c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
 		hasDependentsToCancel := op.Dependents && l.Dependents > 0
-		isWanted := takesCancelled || l.Key == op.Items.From // or the step before stopped at it
+		// From is the key at which the step before stopped.
+		isWanted := takesCancelled || l.Key == op.Items.From
 		return hasDependentsToCancel && isWanted && c.mayChange(l)
 	})
+	// The board has waiting jobs, so tell the caller that a cancelled job may have left children behind.
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
 		r.Field = leaseinfo.FieldHasWaits
 	}
@@ -59,8 +62,8 @@ func (c canceller) cancelOne(l *boardpb.Lease) {
 	}
 }
 
-// cancelDependents cancels the farthest dependents first. A cancelled item no longer counts as a dependent, so in
-// any other order the next step could not find the ones behind it.
+// cancelDependents cancels the items that depend on root, directly or through others. It takes the farthest first. A cancelled
+// item no longer counts as a dependent, so in any other order the next step could not reach the items that depend on it.
 func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
 	// A dry run in several steps would count the dependents that its items share more than once.
 	c.unbounded = c.items.DryRun
@@ -90,12 +93,12 @@ func (c canceller) takes(l, dependent *boardpb.Lease) bool {
 	c.seen[dependent.Key] = true
 	reach := board.Reach{Board: c.x.BoardName(), Keys: []string{dependent.Key}}
 	allowed := c.mayChange(dependent) && board.Admit(c.x.Cluster(), c.x.Command().Actor, reach) == nil
-	if !allowed && !c.selects(dependent) { // a selected one is counted in its own turn
+	if !allowed && !c.selects(dependent) { // run counts a selected item when it reaches that key
 		c.tally.Forbidden++
 	}
 	return allowed
 }
 
-// weight is how many changes an item with so many needs and after entries counts for. It keeps a step from handling more
-// of those links than one Enqueue may.
+// weight is how many changes an item counts for, given its number of links to prerequisites (its Needs and After). It keeps a
+// step from handling more of those links than one Enqueue may.
 func weight(links int) int { return 1 + links*state.SteerPerStep/state.MaxEnqueueNeeds }

@@ -12,7 +12,7 @@ import (
 )
 
 // A cancel, retry or edit of many items takes several commits, called steps. From feature level 4 on, the board takes the
-// further steps by itself, and grants nothing until the last one. A worker can then start nothing that a later step would
+// further steps by itself, and grants no claim until the last one. A worker can then start nothing that a later step would
 // have changed, even if the caller is slow or has gone. The caller still sends a command for each step, as released
 // clients do, but those only fetch the counts that the board has stored (boardpb.Steered).
 //
@@ -39,7 +39,8 @@ func commandID(x *state.Txn) string {
 	return board.Caller(x) + "!" + hex.EncodeToString(hash[:])
 }
 
-// countsFor finds the counts that the Txn's command comes to fetch, or returns nil.
+// countsFor returns the stored counts that the Txn's command is meant to fetch, or nil. They are the counts whose Told, the key
+// in the last answer to the caller, is the key at which the command begins.
 func countsFor(x *state.Txn) *boardpb.Steered {
 	if from := selectionOf(x.Command()).GetFrom(); from != "" {
 		id := commandID(x)
@@ -52,10 +53,10 @@ func countsFor(x *state.Txn) *boardpb.Steered {
 	return nil
 }
 
-// Continues tells whether the Txn's command is a later step of one that the board knows.
+// Continues tells whether the Txn's command is a later step of a cancel, retry or edit that the board has begun.
 func Continues(x *state.Txn) bool { return countsFor(x) != nil || isAwaitedPart(x) }
 
-// EndAwaited ends the command whose step the board has waited for, if the Txn's command is that step.
+// EndAwaited ends the board's wait for a caller's next step, if the Txn's command is that step.
 func EndAwaited(x *state.Txn) {
 	if counts := countsFor(x); counts != nil && !counts.Ended && x.AwaitsCaller() {
 		x.PutSteering(nil)
@@ -67,7 +68,8 @@ func EndAwaited(x *state.Txn) {
 
 // begin takes the first step of a command, or answers a later one of its caller.
 func begin(x *state.Txn) *boardpb.Result {
-	EndAwaited(x) // it begins again below, unless this is its last step
+	// Unless this is the command's last step, PutSteering below stores the next one.
+	EndAwaited(x)
 	if counts := countsFor(x); counts != nil {
 		if counts.Ended {
 			x.DropSteered(counts.Id)
@@ -81,7 +83,9 @@ func begin(x *state.Txn) *boardpb.Result {
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Key != "" {
 		x.PutSteering(nextStep(x.Command(), r))
 		id := commandID(x)
-		if earlier := proto.CloneOf(x.Steered(id)); earlier != nil && earlier.Told != r.Key { // its caller may still come for them
+		// The same command may have run before, and the caller of that run may still come for its counts. Keep them under a
+		// longer id, which countsFor also tries.
+		if earlier := proto.CloneOf(x.Steered(id)); earlier != nil && earlier.Told != r.Key {
 			earlier.Id += earlier.Told
 			x.PutSteered(earlier)
 		}
@@ -98,15 +102,18 @@ func nextStep(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
 	return next
 }
 
-// CarryOn takes the stored step that is the Txn's command. A refusal ends the command in front of that step,
-// so the caller sends it next and hears the refusal for itself.
+// CarryOn takes the step that the board has stored, which is the Txn's command. If the step is refused, the board undoes it and
+// takes no more. The caller then sends that step itself, and so gets the refusal.
 func CarryOn(x *state.Txn) {
 	c := x.Command()
-	if awaitedKey(c) != "" || selectionOf(c) == nil || board.Check(c) != nil { // its caller has gone, or it is from a forged file
+	// The board cannot take this step. Either it has waited in vain for the caller's next part of a list of keys, or the stored
+	// command is invalid, which takes a forged file.
+	if awaitedKey(c) != "" || selectionOf(c) == nil || board.Check(c) != nil {
 		x.PutSteering(nil)
 		return
 	}
-	if c.Hooked != nil { // its caller has gone
+	// Under hooks only the caller may send a step, and it has not done so in time.
+	if c.Hooked != nil {
 		x.PutSteering(nil)
 		x.DropSteered(commandID(x))
 		return
@@ -122,14 +129,15 @@ func CarryOn(x *state.Txn) {
 	switch x.PutSteered(counts); {
 	case !counts.Ended:
 		x.PutSteering(nextStep(c, r))
-	case counts.From == "":
+	case counts.From == "": // all steps are taken
 		endPart(x)
-	default:
+	default: // the step was refused
 		x.PutSteering(nil)
 	}
 }
 
-// stepOrNil treats a panic as a refusal, as the machine does for a step that a caller sends.
+// stepOrNil is takeStep, but returns nil after a panic. That counts as a refusal, as it does when the state machine runs a step
+// that a caller has sent.
 func stepOrNil(x *state.Txn) *boardpb.Result {
 	defer func() { _ = recover() }()
 	return takeStep(x)

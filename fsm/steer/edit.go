@@ -26,6 +26,7 @@ func edit(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
 	if op.DelayMs != nil && !e.changesMoreThanDelay() { // an item that has ended has no delay
 		e.statuses = slices.DeleteFunc(slices.Clone(e.statuses), func(s boardpb.ItemStatus) bool { return s == parked || s == cancelled || s == done })
 	}
+	// An edit never visits a held item. If the caller named no statuses, it counts such items for the answer.
 	return e.run(e.visit, held, func(*boardpb.Lease) bool {
 		if byDefault {
 			e.tally.Held++
@@ -77,7 +78,8 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 		if next, r = board.EditInput(x, next, op.Value, op.Attachments); r != nil {
 			return true, r
 		}
-		if op.Value == nil || next.HasAttachments { // what the new input has copied is work too
+		// The new input may have copied the old value or a list of files. That counts as work of this step too.
+		if op.Value == nil || next.HasAttachments {
 			input := x.Entry(l.Key)
 			e.changes += (len(input.Value) - len(op.Value) + filelist.Bytes(input.Attachments)) * state.SteerPerStep / state.SteerStepBytes
 		}
@@ -104,7 +106,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	return true, nil
 }
 
-// growth is how many more bytes the new lists of an item count for.
+// growth is how many more bytes an item counts for with its new lists of prerequisites, Needs and After.
 func (e editor) growth(l *boardpb.Lease) uint64 {
 	var before, after uint64
 	if e.op.Needs != nil {
@@ -116,7 +118,8 @@ func (e editor) growth(l *boardpb.Lease) uint64 {
 	return after - min(before, after)
 }
 
-// checkWaits refuses new needs or a new after that name no item, or that would make l wait for itself.
+// checkWaits checks the new lists of prerequisites, Needs and After. It refuses them if they refer to an item that does not
+// exist, or would make l wait for itself.
 func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	needs, after := e.op.Needs.GetKeys(), e.op.After.GetKeys()
 	if e.op.Needs == nil && e.op.After == nil {
@@ -128,6 +131,7 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	if r := board.CheckWaitsExist(e.x, needs, after); r != nil {
 		return r
 	}
+	// Search for a cycle as if the item were queued and had its new prerequisites.
 	proposed := state.CloneLease(l)
 	if proposed.State, proposed.Cancelled = boardpb.LeaseState_LEASE_STATE_FREE, false; e.op.Needs != nil {
 		proposed.Needs, proposed.NeedsPos = needs, e.x.NextQueuePos()
@@ -138,7 +142,8 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	before := e.cycles.Work
 	cycle := e.cycles.Cycle(e.x, proposed)
 	if e.scanned += len(needs) + len(after); e.cycles.SameWaits {
-		e.descended += e.cycles.Work - before // the step pays this once
+		// All items get the same prerequisites and share one search, so the step does this work only once.
+		e.descended += e.cycles.Work - before
 	} else {
 		e.scanned += e.cycles.Work - before
 	}

@@ -15,16 +15,17 @@ import (
 
 // Retrying a done item "sends back" its result. Another item, called its user here, is outdated if it is done or held and
 // began with that result. This file finds such items, and counts, redoes or cancels them. Being outdated follows from the
-// records of the two items, so a retry finds it at any later time, and a second one finds nothing left to do.
+// records of the two items. So a retry can find outdated items at any later time, and a repeated retry finds nothing left to do.
 
 // source is an item whose users are being searched for, with the state of that search.
 type source struct {
 	item     *boardpb.Lease
-	goesBack bool // this command sends its present result back
-	walks    []state.Waiters
-	passed   bool // the first walk has passed an item that another source may make outdated
+	goesBack bool            // this command sends its present result back
+	walks    []state.Waiters // iterators over the possible users that are still to be searched
+	passed   bool            // walks[0] has skipped an item that another source may make outdated
 }
 
+// sourceOf begins the search for the users of l. An item of generation 0 was never claimed, so it has no users.
 func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
 	if l.Generation == 0 {
 		return source{item: l}
@@ -32,7 +33,7 @@ func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
 	return source{item: l, goesBack: goesBack, walks: r.x.WaitersOf(l)}
 }
 
-// nextOutdated returns another item that a source makes outdated, or nil. A step gets each item once.
+// nextOutdated returns another item that a source makes outdated, or nil. It returns each item at most once in a step of the retry.
 func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 	for ; len(s.walks) > 0; s.walks, s.passed = s.walks[1:], false {
 		walk := &s.walks[0]
@@ -50,6 +51,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 					return user
 				}
 				s.passed = true
+			// The item is neither running nor done, so it has not used the result.
 			case user.Status() != done && user.Status() != held:
 			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
 				r.found[key] = true
@@ -58,20 +60,22 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 				s.passed = true
 			}
 		}
+		// Other sources may share this walk. They need not repeat it, unless it has skipped an item.
 		r.exhausted[walk.Rewound()] = !s.passed
 	}
 	return nil
 }
 
-// isStale tells whether a trigger has posted an item for a result of the source that does not stand. A reviewer who
-// sends that result back may still finish its own item.
+// isStale tells whether a trigger has posted the item user for a result of the source that was or is being sent back. It leaves
+// out the item whose job runs this retry, so that a reviewer who sends a result back may still finish its own item.
 func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
 	wentBack := lineage.Source{Link: lineage.Trigger}.Includes(user, s.item) && (s.goesBack || s.item.Status() != done)
 	hasOldInput := wentBack || lineage.CauseIsOutdated(user.Lineage)
 	return hasOldInput && !user.Cancelled && user.Key != r.ownItem
 }
 
-// withdraw cancels such an item, because a redo would only repeat its copy of the old result. If it is done, its own result goes back.
+// withdraw cancels l, which a trigger has posted for an outdated result of the item cause. Running l again would not help,
+// because its input is a copy of that result. If l is done, its own result is sent back first.
 func (r retrier) withdraw(l *boardpb.Lease, cause string) {
 	if r.tally.Withdrawn++; l.Status() == held {
 		r.tally.Held++
@@ -95,7 +99,8 @@ func (r retrier) inScope(l *boardpb.Lease) bool {
 	return board.Admit(r.x.Cluster(), r.x.Command().Actor, board.Reach{Board: r.x.BoardName(), Keys: []string{l.Key}}) == nil
 }
 
-// countOutdated counts the items that keep the result of l, which is about to be sent back.
+// countOutdated counts the users of l's result, which is about to be sent back. It leaves out those that this retry runs again
+// anyway.
 func (r retrier) countOutdated(l *boardpb.Lease) {
 	s := r.sourceOf(l, true)
 	for user := r.nextOutdated(&s); user != nil; user = r.nextOutdated(&s) {
@@ -106,10 +111,12 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 	}
 }
 
-// countOutdatedJobs does the same for the jobs that have waited for l. No retry redoes those: the answer of a wait
-// never changes, and a job that started afresh would post and pay for all its children again.
+// countOutdatedJobs counts the jobs that have waited for l and got a result that was sent back, or is about to be if goesBack is
+// true. No retry redoes those jobs: the answer of a wait never changes, and a job that started afresh would post and pay for all
+// its children again.
 func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
 	visited := r.x.JobsWithOldResult(l, goesBack, waitsPerStep-r.waitsVisited, func(job *boardpb.Lease) {
+		// A running job that also has l as a prerequisite is redone with the other dependents, so it does not stay outdated.
 		isStoppedForNeed := r.dependents && job.Status() == held && slices.Contains(job.Needs, l.Key)
 		if isStoppedForNeed || job.Key == r.ownItem {
 			return
@@ -127,6 +134,7 @@ func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
 // may miss some.
 const waitsPerStep = 2 * state.SteerScan
 
+// nameOutdated counts an item as outdated, once. The answer also lists its key, if the caller's scope includes it.
 func (r retrier) nameOutdated(user *boardpb.Lease) {
 	if r.counted[user.Key] {
 		return
@@ -137,7 +145,8 @@ func (r retrier) nameOutdated(user *boardpb.Lease) {
 	}
 }
 
-// firstKeys sorts, so that a dry run names the same items although it meets them in another order.
+// firstKeys returns the keys that sort first. A dry run meets the items in another order, and sorting makes it list the same
+// ones.
 func firstKeys(keys []string) []string {
 	slices.Sort(keys)
 	return keys[:min(len(keys), limits.MaxOutdatedKeys)]
@@ -146,7 +155,7 @@ func firstKeys(keys []string) []string {
 // countedEarlier tells whether an earlier step has counted an item as outdated already, because it sent back another
 // result that the item has used.
 func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
-	if r.items.UpToRev == 0 { // it is the first
+	if r.items.UpToRev == 0 { // this is the first step
 		return false
 	}
 	wasSentBack := func(key string) bool {
@@ -159,6 +168,8 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 		if retriedSinceStart := l.GetRetried().GetRev() > r.upToRev; !retriedSinceStart {
 			return false
 		}
+		// The item was retried since this command began. With a list of keys, an earlier part of the list may have done that.
+		// With a pattern, it must have been an earlier step, so the pattern must match.
 		return len(r.items.Keys) > 0 || r.items.From != "" && r.names(key)
 	}
 	hasAnswer, visited := r.x.HasAnswerFrom(user.Key, waitsPerStep-r.waitsVisited, wasSentBack)
@@ -175,6 +186,7 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 			if p.Literal() {
 				return wentBack(entry, true)
 			}
+			// For each pattern, r.witness remembers one item that an earlier step has sent back, or "" if a search found none.
 			if key := r.witness[entry]; key != "" && wentBack(key, true) {
 				return true
 			} else if _, looked := r.witness[entry]; looked && key == "" {
@@ -182,6 +194,7 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 			}
 			r.witness[entry] = ""
 			r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
+				// An item that was sent back is no longer done, except in a dry run, which changes nothing.
 				if counted = (status == done) == r.items.DryRun && p.Match(key) && wentBack(key, true); counted {
 					r.witness[entry] = key
 				}
@@ -191,9 +204,11 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 		})
 }
 
-// redoOutdated redoes the farthest items first, so that the next step finds the rest by the same way.
+// redoOutdated redoes the users of root, and their users in turn. It takes the farthest first, so that the next step can still
+// reach the rest from root.
 func (r retrier) redoOutdated(root source) (finished bool) {
-	var forbidden, skipped uint64 // the next step would meet them again
+	// These go into the tally only when the search finishes. Otherwise the next step would count the same items again.
+	var forbidden, skipped uint64
 	for path := []source{root}; !r.full(); {
 		top := &path[len(path)-1]
 		user := r.nextOutdated(top)
@@ -201,10 +216,12 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 			r.tally.Withdrawn += r.x.WithdrawOwed(top.item, top.goesBack, r.items.DryRun, r.mayWithdrawOwed)
 		}
 		switch {
+		// The root has no users left, so the search is over.
 		case user == nil && len(path) == 1:
 			r.tally.Forbidden += forbidden
 			r.tally.Skipped += skipped
 			return true
+		// The item on top of the path has no users left, so redo that item itself.
 		case user == nil:
 			if path = path[:len(path)-1]; !r.redoOne(top.item, path[len(path)-1].item.Key) && !r.selects(top.item) {
 				skipped++
@@ -213,14 +230,15 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 			// A dry run in several steps would count the dependents that its items share more than once.
 			r.unbounded = r.items.DryRun
 			path = append(path, r.sourceOf(user, true))
-		case !r.selects(user): // a selected one is counted in its own turn
+		case !r.selects(user): // a selected item is counted when the step reaches its key
 			forbidden++
 		}
 	}
 	return false
 }
 
-// redoOne reports false if the item could not run again.
+// redoOne queues l again, because it has used a result of the item cause. If a trigger has posted l for that result, it cancels l
+// instead. It returns false if l cannot run again.
 func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	selected, note := r.selects(l), "it used a result of "+cause+" that was sent back"
 	if l = r.x.Lease(l.Key); l.Lineage.GetCauseItem() == cause {
@@ -235,7 +253,7 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	switch {
 	case !selected:
 		r.tally.Dependents++
-	case !r.items.DryRun: // a dry run counts it in its own turn
+	case !r.items.DryRun: // a dry run counts the item when the step reaches its key
 		r.tally.Changed++
 		note = cmp.Or(r.note, note)
 	}

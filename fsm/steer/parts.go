@@ -7,11 +7,11 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A cancel, retry or edit with a long list of keys comes as several commands, called parts. Each part names the first key
-// of the next. The board grants nothing in between, so the list acts as one command. While it waits for the next part, it
+// A cancel, retry or edit with a long list of keys comes as several commands, called parts. Each part includes the first key
+// of the next. The board grants no claim in between, so the list acts as one command. While it waits for the next part, it
 // stores the command with only that key as its selection.
 
-// endPart is called when the Txn's command has dealt with all its items. It waits for the next part, if there is one.
+// endPart is called when the Txn's command has dealt with all its items. It makes the board wait for the next part, if any.
 func endPart(x *state.Txn) {
 	if nextKey := selectionOf(x.Command()).NextKey; nextKey != "" {
 		awaited := proto.CloneOf(x.Command())
@@ -22,7 +22,8 @@ func endPart(x *state.Txn) {
 	}
 }
 
-// awaitedKey is the first key of the part that a stored command waits for, or "" if it is a step.
+// awaitedKey is the first key of the part that a stored command waits for. It is "" if the stored command waits for no part, but
+// is the rest of a command that did not fit into one commit.
 func awaitedKey(stored *boardpb.Command) string {
 	if items := selectionOf(stored); len(items.GetKeys()) == 0 {
 		return items.GetNextKey()

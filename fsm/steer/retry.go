@@ -16,21 +16,23 @@ type retrier struct {
 	*step
 	note    string
 	afresh  bool            // the jobs lose their saved steps
-	entered map[string]bool // keys, and patterns of after, that this step has gone into
+	entered map[string]bool // the keys and patterns that retryPrerequisites has searched in this step
 
-	dependents bool
-	ownItem    string                 // under which the command runs
+	dependents bool                   // also redo the outdated items: those that have used a discarded result
+	ownItem    string                 // the item whose job sent this command, if any
 	found      map[string]bool        // the outdated items that this step has met
 	counted    map[string]bool        // the items that are in the tally as outdated
-	exhausted  map[state.Waiters]bool // the walks that can find no more of them
-	witness    map[string]string      // by pattern of after: an item that an earlier step has sent back, or "" if there is none
+	exhausted  map[state.Waiters]bool // the iterators that can find no more outdated items
+	witness    map[string]string      // by pattern in After: an item that an earlier step has retried, or "" if there is none
 }
 
 func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
 		dependents: op.Dependents, found: map[string]bool{}, counted: map[string]bool{},
 		exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
-	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
+	// An earlier step or command may have retried an item and left its dependents, so visit items of any status.
+	r.anyStatus = op.Dependents
+	// Queued items may have saved steps to drop, although their status is not selected.
 	if r.afresh && (!r.single() || r.onlyForgets(x.Lease(op.Items.Pattern))) {
 		r.anyStatus = true
 	}
@@ -51,16 +53,19 @@ func (r retrier) onlyForgets(l *boardpb.Lease) bool {
 }
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
-	// A reviewer that comes after the item runs although that is parked. It must not keep redoing itself as a dependent.
+	// The board parks an item whose result jobs have sent back too often. A reviewer that has the item in its After runs even
+	// then, and may retry it again. Check for a refusal first, or the reviewer would keep redoing itself as a dependent.
 	if r.x.AtLevel(state.Level6) && leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
 		if refused = r.check(l); refused != nil {
 			return r.skip(refused)
 		}
 	}
+	// goesBack says that this retry puts the item back into the queue, which discards any result that it has.
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
 		if r.tally.Changed++; !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
+			// The item is queued already. Requeue is needed only to store the note, or to end a delay or a job's wait.
 			if r.x.ForgetSteps(l); r.note != "" || l.Status() == delayed || l.Wait != "" {
 				board.Requeue(r.x, l, r.note)
 			}
@@ -85,7 +90,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
 }
 
-// skip ends the visit of an item that cannot be retried.
+// skip ends the visit of an item that cannot be retried. A caller who named only that key gets the refusal.
 func (r retrier) skip(why *boardpb.Result) (finished bool, refused *boardpb.Result) {
 	if r.single() {
 		return true, why
@@ -94,7 +99,8 @@ func (r retrier) skip(why *boardpb.Result) (finished bool, refused *boardpb.Resu
 	return true, nil
 }
 
-// scanSince lets a search for outdated items end the step, even if it has changed nothing.
+// scanSince takes an earlier value of r.descended, and adds the items that were passed since then to r.scanned. A long search for
+// outdated items thus ends the step, even if it has changed nothing.
 func (r retrier) scanSince(descended int) { r.scanned += r.descended - descended }
 
 func (r retrier) check(l *boardpb.Lease) *boardpb.Result {
@@ -128,8 +134,8 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 // descent is an item on the way down to the prerequisites that go before it.
 type descent struct {
 	key   string
-	waits []string // the needs and the entries of after that are still to look at
-	from  string   // how far the first of them has been looked through, if it is a pattern
+	waits []string // the keys and patterns of the item's Needs and After that are still to be searched
+	from  string   // if waits[0] is a pattern: the key at which its search goes on
 }
 
 func descentOf(l *boardpb.Lease) descent {
@@ -149,12 +155,12 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 		if path = path[:len(path)-1]; len(path) == 0 {
 			return true
 		}
-		r.retryOne(r.x.Lease(key)) // if it is refused, it is counted in its own turn
+		r.retryOne(r.x.Lease(key)) // a refused item is counted later, when the step reaches its key
 	}
 	return false
 }
 
-// nextPrerequisite is the next item that must be retried before that of d, or nil.
+// nextPrerequisite returns the next item that must be retried before the item d.key, or nil.
 func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 	consider := func(key string) {
 		if l := r.x.Lease(key); !r.entered[key] && r.selects(l) && r.mayChange(l) {

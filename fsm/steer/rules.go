@@ -10,11 +10,13 @@ import (
 	"raftboard/fsm/state"
 )
 
-// setRule changes the rule of a pattern. The items under it stay as they are.
+// setRule changes the rule of a queue: its pause, limits and budgets, and whether it is open, which means that more items will
+// come. The queue's items stay as they are.
 func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	p, _ := state.ParsePattern(op.Pattern) // checked before
 	old := x.Rule(op.Pattern)
-	if old == nil { // a rule that has outlived its namespace can still be lifted
+	// Only a new rule needs a namespace, so that a rule which has outlived its namespace can still be lifted.
+	if old == nil {
 		if _, r := board.LeasedSpaces(x, p); r != nil {
 			return r
 		}
@@ -37,14 +39,17 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
+		// Items of this queue may set off triggers whose items others wait for. Those waits depend on whether this queue can run.
 		if x.PutRule(rule); old.Stops() != rule.Stops() || old.Open != rule.Open {
 			x.RecheckFeeders()
 		}
 	}
 	switch {
+	// The command says nothing about being open, or it opens a queue that is open already.
 	case op.Open == nil, *op.Open && old.Open && x.AtLevel(state.Level4):
 	case *op.Open:
 		x.QueueOpened(p)
+	// The command declares the queue finished. Even if the queue was not open, that is a change if it ends the wait of an item.
 	case x.QueueFinished(p) && !old.Open:
 		changes = append(changes, "finished")
 	}
@@ -101,14 +106,15 @@ type Aftermath struct{ eased, finished []state.Pattern }
 
 // AftermathOf looks at a Txn that is about to commit.
 func AftermathOf(x *state.Txn) Aftermath {
-	if x.Unsettled() { // all waits get their turn when it has settled
+	// The board has work left for later log entries. It looks at all waiting claims when that is done, so eased can stay empty.
+	if x.Unsettled() {
 		return Aftermath{finished: x.FinishedRules()}
 	}
 	return Aftermath{x.EasedRules(), x.FinishedRules()}
 }
 
-// Settle does that work. It takes a commit for each grant, because the queues show only what is committed.
-// It returns the keys that it granted, for which other claims of their new holders may wait.
+// Settle serves or wakes the waiting claims of the board name. It commits after each grant, because the queues show only what is
+// committed. It returns the granted keys, because other claims of their new holders may be waiting for the same keys.
 func (a Aftermath) Settle(s *state.State, name string, commit func(*state.Txn)) (granted []string) {
 	if len(a.eased) > 0 {
 		granted = serveInOrder(s, name, a.eased, commit)

@@ -43,8 +43,9 @@ func takeStep(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
-// descentShare lets a step change one item for every so many that it had to pass on its way to them. A long
-// chain is then walked a few times, and not once for every SteerPerStep of its items.
+// descentShare raises the limit of a step that has to walk far along prerequisites or dependents: it may change one item for
+// every descentShare items that it has passed. A long chain is then walked a few times, and not once for every SteerPerStep of
+// its items.
 const descentShare = 16
 
 // step is as much of a cancel, retry or edit as fits into one commit. It walks the selected keys in order, and its answer
@@ -59,11 +60,11 @@ type step struct {
 	tally    *boardpb.Tally
 
 	scanned      int  // items of the selection, and the work that they took
-	waitsVisited int  // by a retry
+	waitsVisited int  // records of jobs' waits that a retry has looked at
 	changes      int  // of at most SteerPerStep; a large change counts several times
 	descended    int  // items that were passed on the way to prerequisites or dependents
 	unbounded    bool // the step must run to the end of the selection
-	anyStatus    bool // it also visits the items that the selection names and does not select
+	anyStatus    bool // run also considers the items whose keys match but which are not selected
 }
 
 func newStep(x *state.Txn, items *boardpb.Selection, byDefault ...boardpb.ItemStatus) *step {
@@ -82,7 +83,7 @@ func newStep(x *state.Txn, items *boardpb.Selection, byDefault ...boardpb.ItemSt
 // single tells whether the caller named one key, and so wants a refusal instead of a count.
 func (s *step) single() bool { return len(s.items.Keys) == 0 && s.pattern.Literal() }
 
-// names tells whether the pattern or the keys of the selection have a key.
+// names tells whether a key matches the selection's pattern, or is in its list of keys.
 func (s *step) names(key string) bool {
 	if len(s.items.Keys) == 0 {
 		return s.pattern.Match(key)
@@ -119,8 +120,9 @@ func (s *step) full() bool {
 // the step is full and the next one must begin with the same item.
 type change func(l *boardpb.Lease) (finished bool, r *boardpb.Result)
 
-// run takes the step. It calls visit for the selected items that the caller may change. An unselected item with the
-// status other (or any status, with anyStatus) is passed to the function also, and is visited if that returns true.
+// run takes the step. It calls visit for the selected items that the caller may change. Some unselected items get a second
+// chance: those whose status equals the parameter other, or all of them if s.anyStatus is set. run visits such an item if
+// also(item) is true.
 func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Lease) bool) *boardpb.Result {
 	if r := s.refuse(other); r != nil {
 		return r
@@ -129,6 +131,7 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 	var refused *boardpb.Result
 	s.walk(func(key string, status boardpb.ItemStatus) bool {
 		if s.scanned++; s.full() || s.scanned > state.SteerScan && !s.unbounded {
+			// The step has reached its limit. It stops at this key, unless the next step would then misjudge the item.
 			if status == other && s.wouldResume(s.x.Lease(key), also) {
 				return true
 			}
@@ -158,17 +161,19 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 	return out
 }
 
-// offers tells whether run asks its caller about an item that is not selected.
+// offers tells whether run passes an unselected item to its callback, the parameter also.
 func (s *step) offers(l *boardpb.Lease, other boardpb.ItemStatus) bool {
 	return l.Posted && (s.anyStatus || l.Status() == other)
 }
 
-// wouldResume tells whether the next step, if it began at l, would take l for an item that this one left unfinished.
+// wouldResume tells whether the next step, if it began at l, would wrongly assume that this step had left l's dependents
+// unfinished.
 func (s *step) wouldResume(l *boardpb.Lease, also func(*boardpb.Lease) bool) bool {
 	return l.Dependents > 0 && !s.selects(l) && !also(l)
 }
 
-// refuse answers for a pattern that can have no items, and for a single key that cannot be changed.
+// refuse returns a refusal if the pattern can have no items, or if it is a single key that cannot be changed. Otherwise it
+// returns nil.
 func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 	if len(s.items.Keys) > 0 {
 		return nil
@@ -177,16 +182,20 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 		return r
 	}
 	switch l := s.x.Lease(s.items.Pattern); {
-	case !l.GetPosted() && s.items.From != "" && s.x.AtLevel(state.Level4): // an earlier step has let retention remove it
+	// An earlier step has ended the item, and the board's limit on finished items has removed it since.
+	case !l.GetPosted() && s.items.From != "" && s.x.AtLevel(state.Level4):
 		return nil
 	case !l.GetPosted():
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
 		return board.NotPoster(s.x, l)
+	// The item is selected, or this is a cancel and the item is cancelled already.
 	case s.selects(l), other == cancelled && l.Cancelled:
 		return nil
+	// This command visits unselected items too. Only its first step refuses an item that has a wanted status, in the next case.
 	case s.anyStatus && (s.items.From != "" || !slices.Contains(s.statuses, l.Status())):
 		return nil
+	// The item has a wanted status but is not selected, so it has changed after upToRev.
 	case slices.Contains(s.statuses, l.Status()):
 		r := board.WrongStatus(l)
 		r.Field = "changed since you looked"
@@ -196,12 +205,14 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 	}
 }
 
-// walk visits the keys that the selection may name from its cursor on, with their statuses before this step.
+// walk visits the keys that may belong to the selection, starting at s.items.From. It gives each the status from before this
+// step.
 func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 	if len(s.items.Keys) == 0 {
 		prefix := s.pattern.Prefix()
 		s.x.ItemKeys(max(prefix, s.items.From), func(key string, status boardpb.ItemStatus) bool {
-			// A lock is no item: it may have ended with one that this step cancelled, and no step can begin at its key.
+			// Skip the locks on paths, which are not items. A lock may have ended with an item that this step has cancelled, and
+			// no step can begin at a lock's key.
 			isLock := state.IsLock(key) && s.x.AtLevel(state.Level4)
 			inRange := strings.HasPrefix(key, prefix) && (!s.single() || key == prefix)
 			return inRange && (isLock || each(key, status))

@@ -14,7 +14,7 @@ import (
 
 // A digest is a message that summarizes a range of earlier ones on a desk (one conversation of the transcript). Archiving
 // frees the text of those messages and leaves stubs that point to the digest. The caller first reads a page of them with
-// PlanArchive and saves it, and then sends the command that frees exactly that page.
+// PlanArchive and saves it, and then sends the command that frees exactly that page. Such a command is called a step.
 
 // messageLog is a Board or a Txn, so that the plan and the command choose the same messages.
 type messageLog interface {
@@ -23,9 +23,9 @@ type messageLog interface {
 	SummaryOf(desk string, thread, sequence uint64) *boardpb.Posted
 }
 
-// isArchivable tells whether a message in a digest's range is archived with that digest. A thread's digest takes
-// the replies that the channel does not show. The channel's digest takes everything else on the desk,
-// because events and short threads can never get a digest of their own.
+// isArchivable tells whether a message in a digest's range is archived with that digest. A desk's channel is its main view, which
+// shows the first message and the first reply of each thread. A thread's digest takes the other replies. The channel's digest
+// takes everything else on the desk, because events and short threads can never get a digest of their own.
 func isArchivable(log messageLog, d *boardpb.Digest, p *boardpb.Posted) bool {
 	m := p.Message
 	if p.Archived != nil || p.Digest != nil {
@@ -38,7 +38,7 @@ func isArchivable(log messageLog, d *boardpb.Digest, p *boardpb.Posted) bool {
 // ArchiveQuery selects what to archive.
 type ArchiveQuery struct {
 	Desk    *string                  // nil: every desk
-	Through uint64                   // no later messages; 0: all
+	Through uint64                   // the number of the last message to archive; 0: no limit
 	After   *boardpb.ArchiveMessages // the previous step; nil: start at the beginning
 }
 
@@ -84,6 +84,7 @@ func planStep(b *state.Board, digest *boardpb.Posted, from, through uint64) (row
 			rows = append(rows, row)
 			source.Add(p)
 		}
+		// archiveMessages begins at the first row and has the same limit, so count from there.
 		if len(rows) > 0 {
 			looked++
 		}
@@ -96,7 +97,7 @@ func planStep(b *state.Board, digest *boardpb.Posted, from, through uint64) (row
 		From: rows[0].Posted.Message.Sequence, Through: rows[len(rows)-1].Posted.Message.Sequence}
 }
 
-// archiveMessages frees one step. The hash shows that the caller has read exactly what is freed.
+// archiveMessages frees the messages of one step. The hash shows that the caller has read exactly what is freed.
 func archiveMessages(x *state.Txn, o *boardpb.ArchiveMessages) *boardpb.Result {
 	digest := x.Message(o.Digest)
 	d := digest.GetDigest()
@@ -137,8 +138,8 @@ func readable(b *state.Board, p *boardpb.Posted) *boardpb.Posted {
 	return p
 }
 
-// checkRetractions refuses a message that retracts a removed one of its desk. The board no longer knows
-// who wrote that, so the retraction would have no effect.
+// checkRetractions refuses p if it retracts a message of its desk that has been removed. The board no longer knows who wrote the
+// removed message, so the retraction would have no effect.
 func checkRetractions(x *state.Txn, p *boardpb.Posted) (r *boardpb.Result) {
 	state.EachSuperseded(p, func(n uint64) {
 		if r == nil && x.RemovalOf(n).GetMessage().GetDesk() == p.Message.Desk {

@@ -30,7 +30,7 @@ type InboxQuery struct {
 
 	Job       *boardpb.AttemptRef // the attempt that the reader was started for
 	HeldBy    string              // a loop: add the messages of the items that it holds
-	AfterHeld *uint64             // without Job: After, for those
+	AfterHeld *uint64             // without Job: takes the place of After for the messages of the held items
 }
 
 // Check refuses a query that asks for what the board cannot have.
@@ -55,25 +55,28 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 	if q.After != nil {
 		after = *q.After
 	}
+	// others calls each, but skips the messages that q.Loop has sent.
 	others := func(p *boardpb.Posted) bool { return q.Loop != "" && p.Message.Loop == q.Loop || each(p) }
 	switch {
 	case q.Questions:
 		b.Questions(after, others)
 	case q.AnswersTo > 0:
 		asked := b.Message(q.AnswersTo).GetMessage()
+		// Skip the replies that would not go to the asker's inbox.
 		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
 	default:
 		inbox.NewReader(b, inbox.Query(q)).Each(each)
 	}
 }
 
-// IsForSession tells whether a message in a name's inbox concerns one of the name's loops. What the loop sent does not,
-// nor does a reply to another loop that still lives and will read it. Without a loop, all of them do.
+// IsForSession tells whether a message in a name's inbox concerns the given loop, which is one session of that name. A message
+// that the loop sent itself does not. Nor does a reply to another loop that still lives and will read it. If loop is "", every
+// message does.
 func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
 	return inbox.IsForSession(b, p, name, loop)
 }
 
-// Inbox returns a page of the chosen messages, and how many are behind it.
+// Inbox returns a page of the chosen messages, and how many more follow that page.
 func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
 	limit, bytes := inboxDefault, 0
 	if q.Limit > 0 {
@@ -90,7 +93,8 @@ func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
 	return rows, more
 }
 
-// Unread counts the messages behind a name's read position. It leaves out those to all, which a worker's name never reads.
+// Unread counts the messages after a name's read position. It leaves out the messages that were sent to everybody, because nobody
+// reads those under a worker's name.
 func Unread(b *state.Board, name string) (n uint32) {
 	InboxQuery{Name: name}.Each(b, func(p *boardpb.Posted) bool {
 		if !p.Message.ToAll {

@@ -20,7 +20,7 @@ const (
 	maxIgnoredBytes = 24
 )
 
-// markers is what feature level 2 reads in a message beside its traces.
+// markers is what the board finds in a message besides its traces, from feature level 2 on.
 type markers struct {
 	cited   []uint64 // the messages that it rests on
 	ignored []string // words that look like markers and have no effect
@@ -33,6 +33,7 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 	for _, t := range said.Sidecar.GetTraces() {
 		counted[t.Offset] = true
 	}
+	// seen has the messages that must not be cited again. plain counts the citations in lines that are not traces.
 	seen, plain := map[uint64]bool{}, 0
 	state.EachSuperseded(said, func(n uint64) {
 		seen[n] = true // a correction does not rest on what it retracts
@@ -45,10 +46,11 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 		found.checkKeyword(line[start:], own)
 		inLine, isTrace := 0, counted[uint64(at+start)]
 		for word := range citationWords(line) {
+			// n is the number of the cited message, or 0 if it is not less than own, the number of the new message.
 			switch n, _ := earlier(word[1:], own); {
 			case x.Message(n) == nil && x.RemovalOf(n) == nil:
 				found.ignore(word)
-			case seen[n]:
+			case seen[n]: // it is cited already, or retracted
 			case isTrace && inLine == citeCap:
 				found.flags |= board.UncountedCitations
 			case !isTrace && plain == state.MaxCites:
@@ -78,7 +80,8 @@ func citationWords(line string) func(yield func(string) bool) {
 	}
 }
 
-// checkKeyword notes a line that begins like a trace, and is none or lacks something.
+// checkKeyword records an ignored word if a line begins like a trace but is not one, or lacks its topic. It also records each >N
+// after the keyword whose N is not the number of an earlier message. own is the number of the new message.
 func (m *markers) checkKeyword(line string, own uint64) {
 	keyword, rest := cutWord(line)
 	if !looksLikeKeyword(keyword) {
@@ -119,7 +122,8 @@ func (m *markers) ignore(word string) {
 	}
 }
 
-// addCitations stores the cited messages like those that the post names itself.
+// addCitations adds the messages that the text cites with ^N to message.Cites, beside the citations that the post lists
+// explicitly.
 func (m *markers) addCitations(x *state.Txn, message *boardpb.Message) *boardpb.Result {
 	var refs []string
 	for _, n := range m.cited {
@@ -138,8 +142,9 @@ func (m *markers) addCitations(x *state.Txn, message *boardpb.Message) *boardpb.
 	return r
 }
 
-// retractFirstOnly leaves each !supersede its first ^N; the others are its grounds. If the first names no
-// message, the line is dropped, so that a typing error does not retract the grounds.
+// retractFirstOnly makes each !supersede retract only the message of its first ^N. Any further ^N are the grounds for the
+// retraction. If the first ^N is not an earlier message, the trace is dropped, so that a typing error does not retract the
+// grounds.
 func retractFirstOnly(traces []*boardpb.Trace, content string, own uint64) []*boardpb.Trace {
 	return slices.DeleteFunc(traces, func(t *boardpb.Trace) bool {
 		if t.Kind != supersede {

@@ -10,8 +10,8 @@ import (
 
 // A view normally shows the newest entries. A view "about" a topic is ranked: it shows those that match best.
 
-// A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk them several
-// times, and must not keep one.
+// A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk the entries several
+// times. It must not keep a pointer to an entry, because the walk reuses the same Entry.
 type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
 
 // rank replaces the newest items that are not pinned with the most relevant ones.
@@ -22,8 +22,9 @@ func (p *plan) rank(b *state.Board, c *found) {
 		walks++
 		p.walk(b, func(cur *state.Current, pin int) bool {
 			switch {
-			case pin >= 0:
+			case pin >= 0: // a pinned entry is not ranked
 				return true
+			// The first walk always gets the values. With p.headers, later walks get the entries without them.
 			case walks == 1 || !p.headers:
 				return each(cur.Peek(&e))
 			}
@@ -37,11 +38,11 @@ func (p *plan) rank(b *state.Board, c *found) {
 	}
 }
 
-// rankedAdvice is a constant: how a shell finds the matches that a view leaves out.
+// rankedAdvice is a constant: it names the command that finds the matches which a view leaves out.
 var rankedAdvice = hint.Shell(hint.New("see {search}"))
 
-// footer returns the last line of a view, which says what is left out, and the advice within that line. In a ranked view
-// it names no times, because the entries that are left out are not the oldest.
+// footer returns the last line of a view, which says what is left out, and the advice within that line. oldest and newest are the
+// times of the entries that are left out. A ranked view does not show them, because it leaves out weak matches, not old entries.
 func (p *plan) footer(notShown, missingPins int, oldest, newest int64) (text, advice string) {
 	switch {
 	case p.ranker == nil:
@@ -55,7 +56,8 @@ func (p *plan) footer(notShown, missingPins int, oldest, newest int64) (text, ad
 // passageOf is the part of a value that matched, in at most so many characters. It is empty if there is none.
 func (p *plan) passageOf(e *boardpb.Entry, chars int) rendered {
 	const ellipses = 2
-	for size := chars - ellipses; p.passage != nil && size >= stubChars-ellipses; size /= 2 { // escapes can make it longer
+	// Escaping can make a passage too long, so try again with half the size until it fits.
+	for size := chars - ellipses; p.passage != nil && size >= stubChars-ellipses; size /= 2 {
 		if passage := harmlessText(p.passage(e, size)); passage.chars <= chars {
 			return passage
 		}

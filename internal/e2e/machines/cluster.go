@@ -46,7 +46,8 @@ func (n *Network) Deploy(settings ...string) {
 	n.DeployWith(configure.String()+blocks[0], configure.String()+blocks[1])
 }
 
-// DeployWith follows the steps of DeployPage with the caller's scripts: found starts n1, and join starts the others.
+// DeployWith follows the steps of DeployPage with the caller's scripts. The script in found founds the cluster on n1, and the
+// script in join starts the other nodes.
 func (n *Network) DeployWith(found, join string) {
 	n.t.Helper()
 	n1 := n.On("n1")

@@ -10,8 +10,8 @@ import (
 	"raftboard/internal/testing/wan"
 )
 
-// Separate puts simulated long-distance links between the named machines until the test ends. The order of names gives
-// the host numbers by which links describes them. They still reach all other machines through the bridge.
+// Separate puts simulated long-distance links between the named machines until the test ends. The parameter links identifies each
+// machine by its position in names. The machines still reach all others through the network's bridge.
 func (n *Network) Separate(links wan.Links, names ...string) *wan.Network {
 	n.t.Helper()
 	far := wan.New(links)

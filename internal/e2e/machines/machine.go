@@ -18,7 +18,8 @@ type Machine struct {
 	unlisted bool // no /etc/hosts has its address
 }
 
-// terminal carries the exported variables, the directory and the umask from one script to the next.
+// terminal is put in front of every script. It carries the exported variables, the directory and the umask from one script to the
+// next.
 const terminal = `[[ ! -e ~/.terminal ]] || . ~/.terminal
 trap '{ export -p; umask -p; echo "cd ${PWD@Q}"; } >~/.terminal$$; mv ~/.terminal$$ ~/.terminal' EXIT
 set -eo pipefail

@@ -25,7 +25,7 @@ func Blocks(t T, page, heading string) []string {
 	check(t, err)
 	var blocks []string
 	var section, indent string
-	var fenced, wanted bool
+	var fenced, wanted bool // the line is inside a code block; that block is one to return
 	for line := range strings.Lines(string(text)) {
 		switch trimmed := strings.TrimSpace(line); {
 		case strings.HasPrefix(trimmed, "```"):

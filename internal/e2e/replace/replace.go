@@ -85,7 +85,8 @@ func certify(dir, name string) (certs.Paths, error) {
 }
 
 func remove(ctx context.Context, c *localcluster.Cluster, old *localcluster.Node) error {
-	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *localcluster.Node) bool { return n == old }) // or Await would report its end
+	// Take the node off the list first. Otherwise Await would fail when the node's process ends.
+	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *localcluster.Node) bool { return n == old })
 	defer old.Stop(patience)
 	var refused error
 	err := c.Await(ctx, patience, old.Name+" was not removed", func() bool {

@@ -18,7 +18,7 @@ func HoldsUpFiles(r *boardpb.Result) bool {
 	return outage || noRoom
 }
 
-// LacksStore tells that no node has been given a store.
+// LacksStore tells that no node has been given a store for attached files.
 func LacksStore(r *boardpb.Result) bool {
 	return r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && r.Field == "no_store"
 }
@@ -28,7 +28,7 @@ func HasWrongStore(r *boardpb.Result) bool {
 	return r.GetCode() == boardpb.Code_CODE_STORE_UNAVAILABLE && (r.Field == "not_shared" || r.Field == "wrong_store")
 }
 
-// RulesOutFiles tells that an upload would be refused again, however often its job ran.
+// RulesOutFiles tells that an upload would be refused again, however often the job that made the files ran.
 func RulesOutFiles(r *boardpb.Result) bool {
 	code := r.GetCode()
 	return code == boardpb.Code_CODE_TOO_LARGE || code == boardpb.Code_CODE_BAD_REQUEST || code == boardpb.Code_CODE_NOT_ACTIVE

@@ -103,7 +103,7 @@ func Of(r *boardpb.Result) Row {
 	return OfOutcome(r.GetOutcome())
 }
 
-// OfCode gives the row of a code. A newer node may send one that has none, which gets the most general values.
+// OfCode gives the row of a code. A newer node may send a code that has no row here. It gets the most general values.
 func OfCode(code boardpb.Code) Row {
 	if row, known := codeRows[code]; known {
 		return row

@@ -3,8 +3,9 @@ package hint
 // An Action is something that a hint suggests. In Args and Route, $1 is the first word after the action's name in
 // the template. A part in square brackets is left out if its word is missing or empty.
 //
-// A template may give more words than the action has placeholders. They are added to the command. A
-// route has no place for them, so only the command line's own hints do that.
+// A template is the text of a hint, with actions in braces, as in "look at {why $key}". It may give more words than the action
+// has placeholders. The extra words are added to the command. An HTTP route has no place for them, so only the command line's
+// own hints give extra words.
 type Action struct {
 	Command string // without "raftboard"; empty for an action that is only a flag or a word
 	Args    string
@@ -28,7 +29,7 @@ const (
 const (
 	readsCluster = Address | Token
 	onCluster    = readsCluster | As
-	readsBoard   = readsCluster | Board // everybody gets the same answer
+	readsBoard   = readsCluster | Board // without --as, because everybody gets the same answer
 	onBoard      = readsBoard | As
 	inLoop       = onBoard | Loop
 )
@@ -106,7 +107,7 @@ var Actions = map[string]Action{
 	"results":           {"results", "", onBoard, ""},
 	"run":               {"run", "", onBoard, ""},
 	"work":              {"work", "$1", onBoard, ""},
-	"landing-resume":    {"landing", "$1 --resume", Address | Board, ""}, // for another person than the worker
+	"landing-resume":    {"landing", "$1 --resume", Address | Board, ""}, // a person runs it, not with the worker's token
 	"loop-open":         {"loop open", "", onBoard, "POST /loops"},
 	"loop-close":        {"loop close", "$1", onBoard, "DELETE /loops/$1"},
 

@@ -22,7 +22,7 @@ const (
 // Each pattern is a constant: first those that decide on quotes, and then those that Reword translates.
 var (
 	plainWord = lazyregexp.New(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
-	// PowerShell reads a leading @ as a variable and commas as a list, and it splits -a.b in two.
+	// These words need no quotes on Windows. PowerShell reads a leading @ as a variable and commas as a list, and it splits -a.b in two.
 	plainOnWindows = lazyregexp.New(`^(([\w+:./\\]|--)[\w@+:./\\=#~-]*|-\w*)$`)
 	// Between double quotes, PowerShell or cmd would change these.
 	unsafeInDoubleQuotes = lazyregexp.New("[\"“”„$`\r\n]|%.*%|\\\\$")
@@ -67,7 +67,7 @@ func asExpression(text string) string {
 	return `$("` + escapes.Replace(text) + `")`
 }
 
-// SingleQuote puts any text into single quotes, which cmd does not know.
+// SingleQuote puts any text into single quotes. On Windows, only PowerShell understands those, and cmd does not.
 func (s Syntax) SingleQuote(text string) string {
 	if s == Windows {
 		return "'" + singleQuote.ReplaceAllString(text, "$0$0") + "'"
@@ -123,7 +123,8 @@ func (s Syntax) PrintLines(quotedWords ...string) string {
 	}
 	var texts []string
 	for _, word := range quotedWords {
-		if plainOnWindows.MatchString(word) { // it would be a command or a number
+		// Without quotes, PowerShell would read the word as a command or a number.
+		if plainOnWindows.MatchString(word) {
 			word = s.SingleQuote(word)
 		}
 		texts = append(texts, word)

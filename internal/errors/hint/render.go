@@ -10,21 +10,21 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// Shell words a hint with commands, as a node sends it.
+// Shell renders a hint as text with commands for a POSIX shell, as a node sends it.
 func Shell(w *boardpb.Wording) string { return POSIX.Word(w, nil) }
 
 // GlobalFlags returns the flags that go after a command, each with a space before it.
 type GlobalFlags func(command string, wanted Flags) string
 
-// ShellWith words a hint for the user's shell, with global flags in each command.
+// ShellWith renders a hint for the user's shell, with global flags in each command.
 func ShellWith(w *boardpb.Wording, flags GlobalFlags) string { return Local.Word(w, flags) }
 
-// Word words a hint with commands. The flags may be nil.
+// Word renders a hint with commands in this syntax. The flags may be nil.
 func (s Syntax) Word(w *boardpb.Wording, flags GlobalFlags) string {
 	return s.render(w, func(name string, words []word) string { return s.command(name, words, flags) })
 }
 
-// HTTP words a hint with routes.
+// HTTP renders a hint with routes. An action stays a command if it has no route, or has more words than placeholders.
 func HTTP(w *boardpb.Wording) string {
 	return POSIX.render(w, func(name string, words []word) string {
 		a := Actions[name]
@@ -39,8 +39,8 @@ func HTTP(w *boardpb.Wording) string {
 	})
 }
 
-// HTTPFor takes a hint that was worded for a shell. If one of the candidates is the data that it
-// was made from, HTTPFor words that with routes. Otherwise it returns the text as it is.
+// HTTPFor takes the text of a hint that was rendered for a shell. If that text was made from one of the candidates, HTTPFor
+// renders that candidate with routes. Otherwise it returns the text as it is.
 func HTTPFor(text string, candidates ...*boardpb.Wording) string {
 	if w := Behind(text, candidates...); w != nil {
 		return HTTP(w)
@@ -48,7 +48,8 @@ func HTTPFor(text string, candidates ...*boardpb.Wording) string {
 	return text
 }
 
-// Tools words a sentence for a model. Its braces name tools, and wordTool says what the model calls each.
+// Tools renders a hint for a model. The braces in its template hold the names of tools, and wordTool returns the name by which
+// the model knows each tool.
 func Tools(w *boardpb.Wording, wordTool func(tool string) string) string {
 	return POSIX.render(w, func(name string, _ []word) string { return wordTool(name) })
 }
@@ -78,7 +79,8 @@ func (s Syntax) command(name string, words []word, flags GlobalFlags) string {
 	return line + " " + strings.TrimPrefix(args, " ")
 }
 
-// without leaves out the flags that a command has already. A command for another principal does not run in the caller's loop.
+// without leaves out the flags that are among the given words of a command. --as also removes --loop, because a command for
+// another principal does not run in the caller's loop (its session).
 func (f Flags) without(given []string) Flags {
 	for flag, covered := range map[string]Flags{"-b": Board, "--loop": Loop | NeedsLoop, "--as": As | Loop} {
 		if slices.Contains(given, flag) {
@@ -96,6 +98,7 @@ var (
 	urlSpecial   = lazyregexp.New(`[^\w@:*./-]`)
 )
 
+// slots is the number of the highest placeholder in Args.
 func (a Action) slots() (n int) {
 	for _, s := range slot.FindAllString(a.Args, -1) {
 		n = max(n, int(s[1]-'0'))

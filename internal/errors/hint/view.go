@@ -1,6 +1,7 @@
 package hint
 
-// A View is the answer to a view query. Its footer may tell a shell how to find what was left out.
+// A View is the answer to a view query: a text that shows a part of the board. Its footer may give advice, in the form of a shell
+// command that finds what was left out. AdviceFrom and AdviceTo are the byte offsets of that advice in the text.
 type View interface {
 	GetText() string
 	GetAdviceFrom() uint32

@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// Each pattern is a constant: an argument of a template, and an action or an argument.
+// Each pattern is a constant: argument matches a $name in a template, and mention matches either that or an {action}.
 var (
 	argument = lazyregexp.New(`\$[a-z][a-z_]*`)
 	mention  = lazyregexp.New(`\{[a-z][a-z_-]*( [^{}]*)?\}|` + argument.String())
@@ -49,8 +49,8 @@ func Set(r *boardpb.Result, w *boardpb.Wording) *boardpb.Result {
 	return r
 }
 
-// Behind returns the candidate that a shell's text was made from. It returns nil if the text was set or replaced as
-// plain text, or if it comes from a node whose wording this program does not know.
+// Behind returns the candidate from which text, a hint for a shell, was rendered. It returns nil if the text was set or replaced
+// as plain text, or if it comes from a node whose wording this program does not know.
 func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
 	for _, w := range candidates {
 		if w != nil && Shell(w) == text {
@@ -60,8 +60,8 @@ func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
 	return nil
 }
 
-// BehindCommand is Behind for a text that is exactly one command. An older node sends no data, so
-// BehindCommand also tries each action, with the command's words in its placeholders.
+// BehindCommand is Behind for a text that is exactly one command. sent is the data that the node sent with the text. An older
+// node sends none, and BehindCommand then tries each action, with the command's words in its placeholders.
 func BehindCommand(text string, sent *boardpb.Wording) *boardpb.Wording {
 	candidates := []*boardpb.Wording{sent}
 	for name, a := range Actions {
@@ -95,8 +95,8 @@ func (w word) escaped(escape func(string) string) string {
 	return escape(w.text)
 }
 
-// render puts the arguments into a template, and has wordAction word each action. It passes over the template once,
-// so it never reads what an argument holds.
+// render puts the arguments into a template, and calls wordAction for the text of each action. It makes a single pass over the
+// template, so it never interprets braces or $names inside an argument.
 func (s Syntax) render(w *boardpb.Wording, wordAction func(name string, words []word) string) string {
 	names := Names(w.GetTemplate())
 	value := func(name string) string {

@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/keys/keyset"
 )
 
-// Patience bounds the reads behind a correction, which is not worth a long wait.
+// Patience is the time limit for the reads that Of makes, because a correction is not worth a long wait.
 const Patience = 3 * time.Second
 
 // A Verb is what a call does with its key.
@@ -36,14 +36,14 @@ const (
 type Call struct {
 	Verb       Verb
 	Key        string // or pattern
-	HasVersion bool
+	HasVersion bool   // the user gave the version that the key must have
 }
 
 // A Fix is the call to make instead.
 type Fix struct {
 	Call
 	Pattern, Mode string // of the namespace to add first, if any
-	Version       uint64 // to name, unless it is 0
+	Version       uint64 // the version that the corrected write must expect, unless it is 0
 	Notes         []string
 }
 
@@ -54,6 +54,7 @@ func Applies(r *boardpb.Result) bool {
 		boardpb.Code_CODE_UNDECLARED_NAMESPACE, boardpb.Code_CODE_WRONG_MODE:
 		return true
 	default:
+		// This is the conflict of a write that gave no version, although the key exists.
 		return r.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT && r.YourVersion == 0 && r.Field == ""
 	}
 }
@@ -108,7 +109,8 @@ func (f *Fix) sampleKey() string {
 	return strings.ReplaceAll(key, "*", "x")
 }
 
-// reshape corrects the form of the key, and tells a name for many keys from a key.
+// reshape corrects the form of the key. If the user seems to mean many keys, as with "users/", it makes the key a pattern or a
+// queue's name.
 func (f *Fix) reshape(spaces namespaces) {
 	name, version := f.cutVersion()
 	if hashed, found := hashURL(name); found {
@@ -133,11 +135,12 @@ func (f *Fix) reshape(spaces namespaces) {
 		if isPrefix || isName && spaces.mayHaveBelow(f.Key) {
 			f.Key += "/**"
 		}
-	case Set, Append:
+	case Set, Append: // these always take one key
 	}
 }
 
-// declare adds the namespace that the verb implies. A read implies none, and its key may well be mistyped.
+// declare proposes the namespace that the verb implies. A read or a delete implies none, and its key may well be mistyped, so
+// declare proposes a list of the keys instead.
 func (f *Fix) declare(spaces namespaces) {
 	verb := f.Verb
 	switch verb {
@@ -155,7 +158,8 @@ func (f *Fix) declare(spaces namespaces) {
 	}
 }
 
-// fitVerb chooses the write that the key's namespace takes.
+// fitVerb changes the verb to the write that a namespace of this mode takes. It returns false if no verb can do what the call
+// meant.
 func (f *Fix) fitVerb(mode boardpb.Mode) bool {
 	taken, holds := Set, "one value"
 	switch mode {
@@ -174,8 +178,9 @@ func (f *Fix) fitVerb(mode boardpb.Mode) bool {
 	return f.Verb != PostTo && f.Verb != Queue
 }
 
-// nameVersion lets a write replace what the key holds now, and says so. A version that the user named is never
-// changed, because the user's value may rest on it.
+// nameVersion makes a write expect the key's present version, so that it replaces what the key holds, and adds a note that says
+// so. It never changes a version that the user gave, because the user's value may rest on it. It returns false if the existing
+// value rules the call out.
 func (f *Fix) nameVersion(mode boardpb.Mode, now *boardpb.Entry) bool {
 	if now.GetVersion() == 0 || f.HasVersion {
 		return true

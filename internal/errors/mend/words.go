@@ -28,14 +28,15 @@ var (
 	inlineSecret  = lazyregexp.New(secretName + `["']?\s*[=:]|bearer |authorization:|\b(rbt_|sk-|ghp_)|://[^/ ]*@`)
 )
 
-// Key rewrites a key in the style of another store, such as user:1 or /config/port. The result may still be malformed.
+// Key converts a key that is written in the style of another store, such as user:1 or /config/port, to a raftboard key. The
+// result may still be malformed.
 func Key(key string) string {
 	version := versionSuffix.FindString(key)
 	key = separators.ReplaceAllString(strings.TrimSuffix(key, version), "/")
 	return punctuation.ReplaceAllString(strings.Trim(key, "/"), "-") + version
 }
 
-// hashURL replaces a URL at the end of a key. Leaving out its punctuation instead would give two URLs the same key.
+// hashURL replaces a URL at the end of a key with its hash. Just leaving out the punctuation could give two URLs the same key.
 func hashURL(key string) (hashed string, found bool) {
 	url := trailingURL.FindString(key)
 	if url == "" || strings.Contains(url, "*") {
@@ -45,7 +46,7 @@ func hashURL(key string) (hashed string, found bool) {
 	return cmp.Or(strings.TrimSuffix(key, url), "urls/") + hex.EncodeToString(sum[:16]), true
 }
 
-// HiddenNote explains the word that stands for what MayShow rules out.
+// HiddenNote goes with a corrected command that has the word VALUE in place of a text that MayShow has ruled out.
 const HiddenNote = "replace VALUE with what you gave, which is long or may be secret"
 
 // MayShow tells whether a message may repeat what a user gave under a name, such as a flag or a key. Messages end up in logs.

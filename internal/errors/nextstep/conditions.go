@@ -31,7 +31,8 @@ func verb(names ...string) condition {
 
 func ofPhase(r refusal) bool { return strings.HasPrefix(r.Key, "phase:") }
 
-// ofPathLock is true of a refusal that concerns locks on paths. The gateway names the field lock where nothing else would tell.
+// ofPathLock is true of a refusal that concerns locks on paths. If nothing else in the refusal shows that, the gateway sets Field
+// to "lock".
 func ofPathLock(r refusal) bool {
 	return len(r.Locks) > 0 || r.Field == "lock" || strings.HasPrefix(r.Key, boardpb.LockPrefix)
 }
@@ -80,7 +81,8 @@ func mayOverwrite(r refusal) bool {
 	return r.YourVersion == 0 && r.Author == r.Caller && oneWriter
 }
 
-// queueStands reports that no item will become ready by itself.
+// queueStands reports that no item will become ready by itself. The field "feeders" says that other items will still make
+// triggers post into the queue.
 func queueStands(r refusal) bool {
 	return r.Counts != nil && r.Field != "feeders" && r.Counts.Ready+r.Counts.Held+r.Counts.Delayed == 0
 }

@@ -16,7 +16,7 @@ func (r refusal) newNamespace() string {
 	return pattern + ":mode=" + mode
 }
 
-// postsToName is true of a post that names a queue where an item's key belongs.
+// postsToName is true of a post that gives a queue's name, such as claims, instead of an item's key, such as claims/a.
 func postsToName(r refusal) bool {
 	return r.Verb == "post" && ofPlainKey(r) && !strings.Contains(r.Key, "/")
 }
@@ -29,7 +29,9 @@ func NewNamespace(verb, key string, declared []*boardpb.Namespace) (pattern, mod
 		return "", ""
 	}
 	head, _, below := strings.Cut(key, "/")
-	below = below || verb == "post" // or the queue could hold only one item
+	// below says that the namespace must cover the keys below head. A post always needs that, or its queue could hold only one
+	// item.
+	below = below || verb == "post"
 	var related []*boardpb.Namespace
 	for _, ns := range declared {
 		if strings.HasPrefix(ns.Pattern, head+"/") {

@@ -4,7 +4,7 @@ import boardpb "raftboard/fsm/pb"
 
 // RemoveItems returns the template of a hint that frees the most room, or "" if no items are
 // counted. A purge removes the items of one state, so the hint names the state that has the most.
-// target has the template's words for the pattern and the board.
+// target is the text that follows the purge action in the template: the words for the pattern and the board.
 func RemoveItems(counts []*boardpb.NamespaceCounts, target string) string {
 	var done, parked, cancelled, unfinished uint64
 	for _, c := range counts {

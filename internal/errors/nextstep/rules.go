@@ -12,12 +12,13 @@ type rule struct {
 	when  condition // optional
 	step  string    // becomes Step.Name
 
-	// These are templates of package hint, with the arguments of refusal.argument. say serves both a shell and HTTP,
-	// and shell or http only one of them. An interface without a sentence keeps the refusal's own hint.
+	// These are templates of package hint, and refusal.argument supplies their $names. The field say is for both a shell and
+	// HTTP. The fields shell and http are each for one interface, and override say. An interface without a template keeps the
+	// refusal's own hint.
 	say, shell, http string
 
-	// In this sentence, braces name tools. A model never sees the refusal's own hint, so without a sentence
-	// here, the next rule that matches supplies one.
+	// tool is the template for a model, and its braces hold the names of tools. A model never sees the refusal's own hint, so if
+	// this field is empty, the next rule that matches supplies it.
 	tool string
 }
 
@@ -32,20 +33,20 @@ const (
 
 // rules is a constant: the first rule that matches decides the step.
 var rules = []rule{
-	// Attachments. Where a rule has no sentence, the node knows the cause and words the cure.
+	// Attachments. Where a rule has no sentence, the node's own hint says what to do, because the node knows the cause.
 	{after: "store_unavailable", when: field("full", "no_store", "not_shared", "wrong_store"), step: "ask_operator", tool: askUser},
 	{after: "store_unavailable", step: "retry", tool: "Only attached files are affected. Do other work first, or wait $seconds s and " + again},
 	{after: "attachment_lost", step: "ask_operator", tool: askUser},
 	{after: "limit_attachments", step: "make_room", tool: askUser},
 	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
 
-	// Waits of jobs, children and answers. Each refusal has its own cure.
+	// Waits of jobs, children and answers. Each refusal brings its own hint.
 	{after: "conflict", when: field("not_child", "used_child"), step: "choose_key"},
 	{after: "conflict", when: field("changed_child"), step: "correct_input"},
 	{after: "wrong_state", when: field("answered"), step: "leave_it"},
 	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned", "changed"), step: "look"},
 
-	// The tools that plan and steer. A model's other steps would send it to claim work.
+	// The tools that plan and steer. They need their own rules, because the general ones would tell the model to claim work.
 	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",
 		tool: "To change that item, call {bb_steer} with the action edit; for new work, choose a new key and " + again},
 	{after: "not_found undeclared_namespace", when: both(verb("bb_post"), func(r refusal) bool { return !ofBoard(r) }), step: "correct_input",
@@ -222,7 +223,7 @@ var rules = []rule{
 	{after: "not_found", when: func(r refusal) bool {
 		return ofPlainKey(r) && strings.Contains(r.Key, "/") && !field("needs", "after")(r)
 	},
-		step: "look", shell: "{list $siblings} shows what is there"}, // a token may not reach the whole board
+		step: "look", shell: "{list $siblings} shows what is there"}, // not the whole board, which may be outside the token's scope
 	{after: "wrong_state", when: both(ofPhase, field("completed")), step: "look",
 		say:  "to change it, its owner or a supervisor reopens it first: {phase-reopen $id}",
 		tool: "It is completed. If it is yours and must change, call {phase_lock} with action reopen"},
@@ -327,7 +328,8 @@ var rules = []rule{
 		shell: "it may have been done: look before you repeat it; {status} shows how the cluster is",
 		http:  "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it",
 		tool:  "It may have been done. Before you repeat it, " + look},
-	// A node that gives only its own count of the voters may be the one that is cut off.
+	// The node reaches no majority. If Limit is set, that is only the node's own count of the voters. The node itself may be cut
+	// off, so another try may succeed.
 	{after: "unavailable", when: both(field(boardpb.FieldMajority), func(r refusal) bool { return r.Limit > 0 }), step: "retry", tool: waitAWhile},
 	{after: "unavailable", when: field(boardpb.FieldMajority), step: "ask_operator", tool: askUser},
 	{after: "unavailable", step: "retry", shell: "nothing was done, so it is safe to repeat; {status} shows how the cluster is", tool: waitAWhile},

@@ -22,7 +22,7 @@ type Call struct {
 	Namespaces []*boardpb.Namespace // of the board
 }
 
-// Step is what to do next. The fields of the refusal are its arguments.
+// Step is what to do next. It has a template for each interface, which is filled in from the fields of the refusal.
 type Step struct {
 	Name string // programs read it as next_step
 
@@ -47,6 +47,8 @@ func Of(call Call, r *boardpb.Result) Step {
 		if !forThisWord || rule.when != nil && !rule.when(s.refusal) {
 			continue
 		}
+		// The first matching rule decides the step. Later ones can only supply the sentence for a model, if that is still
+		// missing.
 		if s.Name == "" {
 			s.Name, s.shell, s.http = rule.step, cmp.Or(rule.shell, rule.say), cmp.Or(rule.http, rule.say)
 		}

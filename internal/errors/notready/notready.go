@@ -8,7 +8,7 @@ import (
 // Kind is what a node waits for.
 type Kind int
 
-// NodeCondition in transport/pb explains each kind.
+// The enum NodeCondition in transport/pb has the same kinds, and explains them.
 const (
 	OutOfService Kind = iota
 	AwaitsLeader

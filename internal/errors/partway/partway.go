@@ -35,7 +35,8 @@ func Note(ctx context.Context, cmd *boardpb.Command) {
 	}
 }
 
-// matters leaves out dry runs, and the bookkeeping that a repeat of the operation does not mind.
+// matters tells whether a command counts as a write of its operation. Dry runs do not. Nor does bookkeeping that leaves the
+// operation safe to repeat.
 func matters(cmd *boardpb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_LoopClose, *boardpb.Command_Heartbeat,

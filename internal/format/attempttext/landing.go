@@ -54,7 +54,7 @@ func Landing(l *wirepb.Landing, files int) string {
 		labelled("left out, because Git ignores them: ", Ignored(l, files)))
 }
 
-// Ignored is Files for the new files that Git ignores.
+// Ignored lists the new files that Git ignores, in the same form as Files.
 func Ignored(l *wirepb.Landing, most int) string {
 	return Files(&wirepb.Landing{Files: l.GetIgnored(), FilesChanged: uint32(len(l.GetIgnored()))}, most)
 }
@@ -97,7 +97,7 @@ func Superseded(l *wirepb.Landing, why *wirepb.WhyAnswer) bool {
 	})
 }
 
-// AttemptOf names the attempt behind one of the landings of why.
+// AttemptOf names the attempt that a landing belongs to. l is one of the landings in the answer of raftboard why.
 func AttemptOf(l *wirepb.Landing, why *wirepb.WhyAnswer) string {
 	if Superseded(l, why) {
 		return fmt.Sprintf("generation %d, whose result was sent back,", l.Generation)

@@ -9,8 +9,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Waiting says which failed items wait, and until when. In a ride-out, items hold back their last
-// attempts while all jobs fail, so that an outage does not park them.
+// Waiting says which failed items wait, and until when. A ride-out is a time during which all jobs fail, and the last attempt at
+// each item is held back, so that an outage does not park the items.
 func Waiting(w *wirepb.RetryWait) string {
 	if w.RidesOut {
 		subject := "the last attempt at " + w.Pattern + " waits"

@@ -42,8 +42,9 @@ func Counts(counts []*boardpb.Count) string {
 	return strings.Join(parts, " ")
 }
 
-// Name is "attempt 2", or the generation if the number is not known. A postponed or refunded attempt leaves its number to
-// the next, and a retry counts from 1 again, so the name has both if another of the item's attempts shares the number.
+// Name is "attempt 2", or the generation if the number is not known. Several attempts at an item can have the same number: a
+// postponed or refunded attempt does not use its number up, and a retry counts from 1 again. If another attempt in all has a's
+// number, the name has both the number and the generation.
 func Name(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 	if a.Attempt == 0 {
 		return fmt.Sprint("generation ", a.Generation)
@@ -105,7 +106,8 @@ func Trouble(p *wirepb.ProcessRow) string {
 		return "drains: it finishes its jobs and claims no more"
 	case p.RestsMs > 0:
 		return "rests for another " + span(max(p.RestsMs, 1000)) + ", as one of its jobs has asked"
-	case len(p.FailingGroups) > 0: // its slots are not at fault
+	// The failures belong to groups of keys, not to slots, so the text above stays as it is.
+	case len(p.FailingGroups) > 0:
 	case len(p.FailingSlots) > 1:
 		text = "has the failing slots " + strings.ReplaceAll(strings.Trim(fmt.Sprint(p.FailingSlots), "[]"), " ", ", ") + "; the first " + text
 	case len(p.FailingSlots) > 0:
@@ -130,7 +132,7 @@ func someGroups(prefixes []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(prefixes[:shown], ", "), len(prefixes)-shown)
 }
 
-// Shown returns the attempt whose log an answer has, or nil.
+// Shown returns the attempt whose output is in the answer, or nil.
 func Shown(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 	for _, a := range log.GetAttempts() {
 		if a.Generation == log.Generation {
@@ -140,7 +142,7 @@ func Shown(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 	return nil
 }
 
-// LastToPrint returns the newest attempt before the shown one that has a log, or nil.
+// LastToPrint returns the newest attempt that has printed something and is older than the one that Shown returns, or nil.
 func LastToPrint(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 	for _, a := range log.Attempts {
 		if a.Generation < log.Generation && a.LastLine != "" {
@@ -180,7 +182,7 @@ func Silence(a *wirepb.AttemptRow) string {
 	return "it has printed nothing, or its worker sends no logs"
 }
 
-// Gap names what is missing before a piece.
+// Gap says how much output is missing before a piece of a log.
 func Gap(p *wirepb.LogPiece) string {
 	stream := "error"
 	if p.Stdout {

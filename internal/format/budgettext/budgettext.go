@@ -36,7 +36,8 @@ func Parse(text string) (budgets []*boardpb.QueueBudget, err error) {
 	return budgets, nil
 }
 
-// commaNote explains a refused part of a list that looks like the rest of a number, as in usd=1,000. Otherwise it is "".
+// commaNote returns a remark for the error message if a refused part of a list looks like the rest of a number, as the 000 in
+// usd=1,000 does. Otherwise it returns "".
 func commaNote(list, part string) string {
 	isBareNumber := strings.IndexAny(part, "0123456789") == 0 && !strings.Contains(part, "=")
 	if !isBareNumber || !strings.Contains(list, ","+part) {
@@ -96,7 +97,7 @@ func countOf(n uint64, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// HeldBack words the reason for which a rule allows no grant. It follows the name of the queue.
+// HeldBack says why a queue's rule lets nobody claim an item. The caller puts the queue's name in front of the text.
 func HeldBack(why string) string {
 	switch why {
 	case boardpb.FieldPaused:

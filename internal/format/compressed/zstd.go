@@ -14,7 +14,8 @@ import (
 const Suffix = ".zst"
 
 const (
-	// The window is the memory that a reader needs. The zstd program has the same limit, unless it is told otherwise.
+	// The window is the memory that a reader needs. Write uses writtenWindow, and Read accepts up to largestWindow, which is also
+	// the default limit of the zstd program.
 	writtenWindow = 1 << 20
 	largestWindow = 128 << 20
 
@@ -45,10 +46,12 @@ func Read(r io.Reader, parse func(io.Reader) error) error { return read(r, parse
 // ReadStart is Read for a parser that looks only at the beginning. It does not check the rest.
 func ReadStart(r io.Reader, parse func(io.Reader) error) error { return read(r, parse, false) }
 
+// read implements Read and ReadStart. With toEnd, it checks the compressed stream to its end after parse has returned.
 func read(r io.Reader, parse func(io.Reader) error, toEnd bool) error {
 	from := &source{Reader: r}
 	buffered := bufio.NewReader(from)
-	if head, _ := buffered.Peek(len(frameMagic)); !isZstd(string(head)) { // the next read meets an error again
+	// An error of Peek can be ignored, because source returns it again at the next read.
+	if head, _ := buffered.Peek(len(frameMagic)); !isZstd(string(head)) {
 		return parse(buffered)
 	}
 	decoder, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(largestWindow))
@@ -65,11 +68,11 @@ func read(r io.Reader, parse func(io.Reader) error, toEnd bool) error {
 }
 
 func isZstd(head string) bool {
-	isSkippableFrame := strings.HasSuffix(head, "\x2a\x4d\x18") && head[0]>>4 == 5 // pzstd begins with one
+	isSkippableFrame := strings.HasSuffix(head, "\x2a\x4d\x18") && head[0]>>4 == 5 // files of pzstd begin so
 	return head == frameMagic || isSkippableFrame
 }
 
-// source remembers a failure of the disk or the pipe, which says nothing about the file.
+// source remembers a failure of the disk or the pipe, so that it is not reported as damage to the file.
 type source struct {
 	io.Reader
 	failure error
@@ -86,7 +89,7 @@ func (s *source) Read(to []byte) (int, error) {
 	return n, err
 }
 
-// plainReader words the errors of the library.
+// plainReader reads the decompressed bytes, and translates the errors of the zstd library into messages for the user.
 type plainReader struct {
 	decoder *zstd.Decoder
 	from    *source

@@ -1,3 +1,3 @@
-// Package duetime writes the times of schedules, and names the causes that keep one from posting. It reads no clock and
+// Package duetime writes the times of schedules, and names the causes that keep a schedule from posting. It reads no clock and
 // no database of zones, so the state machine may use it.
 package duetime

@@ -2,7 +2,8 @@ package duetime
 
 import "fmt"
 
-// Text is a time in RFC 3339, at an offset from UTC. These bytes are replicated, and the state machine may not import package time.
+// Text formats Unix milliseconds as RFC 3339, at an offset from UTC. It does its own arithmetic, because the text goes into the
+// replicated state, and the state machine may not import package time.
 func Text(ms int64, offsetSeconds int64) string {
 	const day, daysBefore1970 = 86_400, 719_468 // since 1 March of the year 0
 	offset := offsetSeconds / 60
@@ -17,7 +18,8 @@ func Text(ms int64, offsetSeconds int64) string {
 	return text + "Z"
 }
 
-// date counts in eras of 400 years, and in years that begin in March, so that a leap day is the last of its year.
+// date formats the day that is so many days after 1 March of the year 0. It counts in eras of 400 years, and in years that begin
+// in March, so that a leap day is the last of its year.
 func date(days int64) string {
 	era, dayOfEra := days/146_097, days%146_097
 	year := (dayOfEra - dayOfEra/1460 + dayOfEra/36_524 - dayOfEra/146_096) / 365

@@ -5,7 +5,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Attachment is one file of a version. It leaves out the ticket, which only the answer to an upload shows.
+// Attachment is one file that is attached to a version of a key. It leaves out the ticket, the proof of an upload, which only the
+// answer to that upload shows.
 func Attachment(a *boardpb.Attachment) Object {
 	o := Obj("name", a.GetName(), "size", a.GetSize(), "sha256", a.GetSha256())
 	o.AddSet("executable", a.GetExecutable())
@@ -15,7 +16,8 @@ func Attachment(a *boardpb.Attachment) Object {
 // Attachments lists the files of a version.
 func Attachments(files []*boardpb.Attachment) []Object { return Each(files, Attachment) }
 
-// addAttachments is AddSet without the allocation, which every record without files would pay.
+// addAttachments adds the list of files, unless it is empty. AddSet would do the same, but would allocate even for a record
+// without files.
 func addAttachments(o *Object, name string, files []*boardpb.Attachment) {
 	if len(files) > 0 {
 		o.Add(name, Attachments(files))
@@ -43,7 +45,7 @@ func attachmentStore(s *wirepb.AttachmentStoreState) Object {
 	return o
 }
 
-// Uploads is the written form of the files that a write attaches.
+// Uploads is the JSON in which a request lists the files that its write attaches.
 type Uploads []struct {
 	Name   string `json:"name" required:"true" doc:"A relative path. It may differ from the name in the upload."`
 	Size   uint64 `json:"size" required:"true"`
@@ -53,7 +55,7 @@ type Uploads []struct {
 	Executable bool `json:"executable" doc:"A download sets the executable bit. Give it only if the answer to the upload has takes_executable."`
 }
 
-// Messages returns the files as a command names them.
+// Messages converts the files to the protobuf messages that a command carries.
 func (u Uploads) Messages() (files []*boardpb.Attachment) {
 	for _, f := range u {
 		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size, Sha256: f.SHA256, Ticket: f.Ticket, Executable: f.Executable})

@@ -17,7 +17,7 @@ func Sums(counts []*boardpb.Count) (o Object) {
 	return o
 }
 
-// Process says where the holder of a loop runs. It is nil for nil.
+// Process says where the process that owns a loop (a session on the board) runs. It is nil for nil.
 func Process(p *boardpb.Process) Object {
 	if p == nil {
 		return nil
@@ -106,7 +106,8 @@ func Logs(rev uint64, key string, a *wirepb.LogsAnswer) Object {
 		"next_stderr", a.GetNextStderr(), "more", a.GetMore(), "logs_off", a.GetLogsOff())
 }
 
-// LogPiece is output of one stream. That of a raw read has its data in base64, and an empty text.
+// LogPiece is a piece of a job's standard output or standard error. If the caller asked for the raw bytes, they are in "data" as
+// base64, and "text" is empty.
 func LogPiece(piece *wirepb.LogPiece) Object {
 	o := Obj("stdout", piece.Stdout, "text", piece.Text)
 	o.AddSet("data", base64.StdEncoding.EncodeToString(piece.Data))
@@ -114,7 +115,8 @@ func LogPiece(piece *wirepb.LogPiece) Object {
 	return o
 }
 
-// Runs is a page of the runs of nested keys.
+// Runs is a page of runs. A run is a group of items whose keys share their first two segments, such as claims/run-7/a and
+// claims/run-7/b.
 func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
 	o := Obj("rev", rev, "runs", Each(a.GetRuns(), func(run *wirepb.RunRow) Object {
 		row := Obj("counts", Counts(run.Counts), "sums", Sums(run.Sums))

@@ -47,7 +47,7 @@ func Description(board string, answer *wirepb.DescribeAnswer) Object {
 	return append(o, Settings(EffectiveSettings(h.GetSettings()), answer.GetCounts())...)
 }
 
-// Settings is the limits and namespaces of a board. Without counts, Schema reads it back.
+// Settings is the limits and namespaces of a board. If counts is nil, the result is JSON that Schema can read back.
 func Settings(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) Object {
 	o := numbersObject(s)
 	list := []Object{}
@@ -64,6 +64,7 @@ func Settings(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) Objec
 		n.AddSet("unique", ns.GetUnique())
 		n.AddSet("one_line", ns.GetOneLine())
 		if c := CountsOf(counts, ns.GetPattern()); c != nil {
+			// [1:] drops the member "pattern", which n has already.
 			n.Add("counts", Counts(c)[1:])
 		}
 		list = append(list, n)

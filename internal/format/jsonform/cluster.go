@@ -102,8 +102,9 @@ func allowedLevels(s *wirepb.StatusResponse) map[string]uint32 {
 	return levels
 }
 
-// LevelHolders names the members that keep the feature level from rising: those that allow no higher
-// level, and those that do but are unreachable. Nobody holds back the highest level that is known.
+// LevelHolders names the nodes that keep the feature level from rising. The nodes in limited allow no higher level. The others
+// may allow one, but are unreachable. Both lists are empty if the cluster is at the highest level that this program or any node
+// knows.
 func LevelHolders(s *wirepb.StatusResponse) (limited, unreachable []string) {
 	level, highest := s.GetCluster().GetLevel(), uint32(boardpb.MaxLevel)
 	allowed := allowedLevels(s)

@@ -6,7 +6,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Credentials lists credentials as they stand at the board time now.
+// Credentials lists credentials with their states. now is the present time on the cluster's own clock, in milliseconds.
 func Credentials(all []*boardpb.Credential, now int64) Object {
 	return Obj("credentials", Each(all, func(c *boardpb.Credential) Object { return credentialObject(c, now) }))
 }

@@ -7,7 +7,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Standings shows the support for each topic of a desk.
+// Standings shows the support for each topic that is discussed on a desk, which is a channel of the transcript.
 func Standings(rev uint64, got *wirepb.StandingsAnswer) Object {
 	return Obj("rev", rev, "at", got.GetAt(), "consensus", EnumWord(got.GetConsensus().String(), "CONSENSUS_"),
 		"carried", got.GetCarried(), "standings", Each(got.GetStandings(), standingObject))
@@ -28,7 +28,8 @@ func expertObject(k *wirepb.Knowledge) Object {
 		"credibility", k.GetCredibility(), "prior", k.GetPrior(), "deferred", k.GetDeferred())
 }
 
-// Bids shows who should speak next.
+// Bids shows who should speak next. episode says that the caller asked about an episode: a discussion that began after a given
+// message and has a limited number of turns. The answer then has two more members.
 func Bids(rev uint64, got *wirepb.BidsAnswer, episode bool) Object {
 	o := Obj("rev", rev, "at", got.GetAt(), "next", got.GetNext(), "bids", Each(got.GetBids(), bidObject))
 	if episode {

@@ -5,8 +5,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// DiskLimit reads the word for why a worker's disk cannot hold the files of an item, where "" is no
-// reason.
+// DiskLimit parses the word that says why a worker's disk cannot hold the files of an item. The empty word is valid, and means
+// that there is no such limit.
 func DiskLimit(word string) (_ boardpb.DiskLimit, known bool) {
 	switch word {
 	case "names":
@@ -19,7 +19,8 @@ func DiskLimit(word string) (_ boardpb.DiskLimit, known bool) {
 	return boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED, word == ""
 }
 
-// Stranded has the member about the items that wait for a worker with another disk, if a queue has any.
+// Stranded returns an object with the single member "stranded", for the caller to append. It describes the items of a queue that
+// wait for a worker whose disk can hold their files. It returns nil if there are none.
 func Stranded(q *wirepb.QueueAnswer) Object {
 	s := q.GetStranded()
 	if s == nil {

@@ -19,7 +19,7 @@ func FailureKind(word string) (_ boardpb.FailureKind, known bool) {
 	return boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED, word == ""
 }
 
-// txnFailureKind refuses an unknown word while a txn is decoded.
+// txnFailureKind is the kind of a failure in the JSON of a transaction. Decoding it fails for an unknown word.
 type txnFailureKind string
 
 func (k *txnFailureKind) UnmarshalText(word []byte) error {

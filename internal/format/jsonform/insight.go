@@ -26,7 +26,7 @@ func Failures(rev uint64, a *wirepb.FailuresAnswer, group func(*wirepb.FailureGr
 	return Obj("rev", rev, "total", a.GetTotal(), "parked", a.GetParked(), "others", a.GetOthers(), "groups", Each(a.GetGroups(), group))
 }
 
-// FailureGroup is one of those groups.
+// FailureGroup is one group of items that have failed for the same reason.
 func FailureGroup(g *wirepb.FailureGroup) Object {
 	o := Obj("id", g.Id, "reason", g.Reason, "count", g.Count, "parked", g.Parked,
 		"example", Obj("key", g.ExampleKey, "reason", g.ExampleReason))
@@ -95,5 +95,5 @@ func Forecast(rev uint64, a *wirepb.ForecastAnswer) Object {
 	}))
 }
 
-// roundRate keeps enough digits for one item in a week.
+// roundRate rounds to six decimals, so that a rate of one item a week does not become 0.
 func roundRate(perSecond float64) float64 { return math.Round(perSecond*1e6) / 1e6 }

@@ -21,7 +21,7 @@ func Get(answer *wirepb.GetAnswer, now int64, withValue bool) Object {
 	if answer.GetLease() != nil {
 		o.Add("lease", Lease(LeaseAt(answer.GetLease(), now)))
 	}
-	if answer.GetMode() != 0 { // a version alone has none
+	if answer.GetMode() != 0 { // the answer of GetRef for a single version has no mode
 		o.Add("mode", ModeWord(answer.GetMode()))
 	}
 	AddMark(&o, answer.GetMark())
@@ -29,7 +29,7 @@ func Get(answer *wirepb.GetAnswer, now int64, withValue bool) Object {
 	return o
 }
 
-// History lists the versions of a key that were written after the revision since.
+// History lists the versions of a key whose revisions are greater than the parameter since.
 func History(rev uint64, answer *wirepb.HistoryAnswer, since uint64) Object {
 	var versions []Object
 	marks := MarksByRef(answer.GetMarks())
@@ -61,7 +61,8 @@ func List(rev uint64, items []*wirepb.ListItem, next string) Object {
 	return o
 }
 
-// Watched is one line of a watch: an event, or an entry of the snapshot if e is nil.
+// Watched is one line of a watch. That is the event e, or, if e is nil, an entry of the snapshot with which the watch begins.
+// gone says that the board no longer has the value that the event wrote.
 func Watched(e *boardpb.Event, entry *boardpb.Entry, mark *boardpb.Mark, withValue, gone bool) Object {
 	if e == nil {
 		o := append(Obj("kind", "snapshot"), Entry(entry, withValue)...)
@@ -109,6 +110,7 @@ func GetRef(ctx context.Context, b *client.Board, ref string, opts client.ReadOp
 	if !versioned || err != nil || version == 0 {
 		return b.Get(ctx, ref, opts)
 	}
+	// Ask for the one newest version below version+1.
 	got, read, err := b.History(ctx, key, 1, version+1, opts)
 	if err != nil {
 		return nil, read, err

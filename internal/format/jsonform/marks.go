@@ -27,7 +27,7 @@ func MarkedEntry(e *boardpb.Entry, m *boardpb.Mark) Object {
 	return o
 }
 
-// markObject is a mark that stands apart from its record. It is nil for nil.
+// markObject is a mark that is listed without its record, so it includes the record's reference. It is nil for nil.
 func markObject(m *boardpb.Mark) (o Object) {
 	o.AddSet("ref", strings.TrimPrefix(m.GetRef(), "kv:"))
 	AddMark(&o, m)

@@ -23,7 +23,8 @@ func Room(r *wirepb.Room) Object {
 	return o
 }
 
-// diskRoom describes what takes the place of budget_bytes under a disk budget.
+// diskRoom describes what a board can still take if the cluster has a disk budget. It then replaces the member budget_bytes of
+// Room.
 func diskRoom(r *wirepb.Room) Object {
 	return Obj("disk_bytes", r.GetDiskBytes(), "memory_bytes", r.GetMemoryBytes(),
 		"large_value_bytes", r.GetLargeValueBytes(), "reference_bytes", r.GetReferenceBytes())
@@ -37,7 +38,7 @@ func roomUse(u *wirepb.RoomUse) Object {
 	return o
 }
 
-// LimitBytes is the most that a board can hold now: its cap, or less if a budget ends first.
+// LimitBytes is the most that a board can hold now: its cap, or less if the memory or disk budget runs out first.
 // Under a disk budget, that is an estimate for items of a usual size.
 func LimitBytes(board *wirepb.DescribeAnswer) uint64 {
 	limit := EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes()

@@ -41,7 +41,8 @@ func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadO
 		for _, row := range got.GetPhases() {
 			phases.Add(row.GetPhase().GetId(), documentPhase(row))
 		}
-		opts.AtRev = at.Rev // of the next page, and of the conflicts
+		// Read the next page and the conflicts at the same revision.
+		opts.AtRev = at.Rev
 		if after = got.GetNext(); after == "" {
 			break
 		}
@@ -68,6 +69,7 @@ func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadO
 		if err != nil {
 			return nil, 0, err
 		}
+		// Take the last execution in the list.
 		for _, v := range begun {
 			execution = v.GetId()
 		}

@@ -97,6 +97,7 @@ def parameter_changes(old: dict[str, Argument], new: dict[str, Argument]) -> Ite
         same = new.get(name)
         if same is None:
             yield f"has lost the parameter {name}"
+        # A parameter may change its kind only to POSITIONAL_OR_KEYWORD, and *args and **kwargs may not at all.
         elif same["kind"] != was["kind"] and (same["kind"] != "POSITIONAL_OR_KEYWORD" or was["kind"] in VARIADIC):
             yield f"takes {name} as {same['kind']}"
         elif was["kind"] in POSITIONAL and same["place"] != was["place"]:

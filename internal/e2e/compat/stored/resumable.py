@@ -2,7 +2,8 @@
 
     resumable.py begin|resume TAG...
 
-make.sh puts a copy into each archive. It begins under a release's package, and resumes under that of this tree.
+make.sh puts a copy of this script into each archive of a release's stored data. The mode "begin" runs with that
+release's raftboard package, and the mode "resume" with the package of this tree.
 """
 
 import operator
@@ -58,7 +59,7 @@ def ask(_: State) -> State:
 
 
 def graphs(saver: RaftboardSaver) -> dict[str, Any]:
-    """Build a graph that ends, one that fails inside a subgraph, and one that asks beside a finished branch."""
+    """Build a graph that ends, one that fails in a subgraph, and one that asks a question in one of two branches."""
     inner = StateGraph(State).add_sequence([read, write]).add_edge(START, "read").compile()
     builders = {
         "finished": StateGraph(State).add_sequence([plan, read]),

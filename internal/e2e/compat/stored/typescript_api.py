@@ -28,7 +28,8 @@ IMPORTS = [
     'import type { Changes, Lost, Probe } from "./typescript_api.js";',
 ]
 
-# Each row has the name that must be reported, a piece of the declarations, and what takes its place.
+# The changes that prove() plants. Each row of BREAKING has the name that compare() must report, a piece of the
+# declarations, and what takes its place. The rows of HARMLESS have no name, because nothing must be reported.
 BREAKING = [
     ("Permanent", "PauseWorker, Permanent,", "PauseWorker,"),
     ("Stored", "export type Stored", "type Stored"),
@@ -90,7 +91,7 @@ def type_arguments(rest: str) -> set[str]:
 
 
 def checks(api: Api) -> Iterator[tuple[str, str]]:
-    """Yield names, each with a line that compiles only if that name is kept."""
+    """Yield names, each with a line that compiles only if the new API has kept that name compatible."""
     for kind, name, rest in exported(api):
         for arguments in type_arguments(rest):
             old, new = f"Old.{name}{arguments}", f"New.{name}{arguments}"
@@ -105,6 +106,8 @@ def checks(api: Api) -> Iterator[tuple[str, str]]:
 
 
 def demand_none(changes: str, parameters: str = "") -> str:
+    # The type `changes` is a union of sentences that describe breaking changes, or `never` if there are none. Only
+    # `never` can be returned as "kept", so the compiler reports any sentence in its error message.
     return f'({parameters}changes: {changes}): "kept" => changes;'
 
 
@@ -121,7 +124,8 @@ def compare(old: Api, new: Api) -> set[tuple[str, str]]:
         (folder / "check.ts").write_text("\n".join(lines))
         flags = "--noEmit --strict --skipLibCheck --noErrorTruncation --module nodenext --lib es2023 --types node"
         compiled = tsc(folder, *flags.split(), "check.ts")
-    # Of several sentences, the compiler spells out one in an indented line.
+    # Each error quotes the sentences in which typescript_api.ts describes the breaking changes. If there are
+    # several, the compiler repeats one of them in an indented second line, and the pattern takes that line instead.
     errors = re.findall(r"^check\.ts\((\d+),\d+\): error \w+: (?:.*\n  )?(.*)", compiled.stdout, re.MULTILINE)
     if compiled.returncode and not errors:
         sys.exit(f"the comparison does not compile:\n{compiled.stdout}")

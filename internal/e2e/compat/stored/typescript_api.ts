@@ -1,11 +1,15 @@
-// The comparisons that typescript_api.py has the compiler make. Each gives a union of sentences, or never.
+// typescript_api.py uses these types to make the compiler compare an old API with a new one. Each comparison gives a union of
+// string literals, which are sentences that describe the breaking changes. It gives the type `never` if there are none.
 
 /** Stands in for the type argument at place N. */
 export type Probe<N> = { place: N; text: string; when: Date; list: number[]; maybe?: boolean };
 
 export type Changes<Old, New> = Lost<Old, New, ""> | Misfit<Old, New>;
 
-/** A signature is written out again, because the compiler lets the parameters of a method or constructor become narrower. */
+/**
+ * Gives a sentence if New cannot be used in place of Old. It rewrites a signature as a plain function or constructor type,
+ * because the compiler would otherwise let the parameters of a method or of a class's constructor become narrower.
+ */
 type Misfit<Old, New> = [Old] extends [(...args: infer Args) => infer Result]
   ? Unless<New, (...args: Args) => Result, "refuses an argument or returns another type">
   : [Old] extends [new (...args: infer Args) => infer Instance]
@@ -30,7 +34,7 @@ type LostIn<Old, New, Path extends string> = [Old] extends [string | number | bo
 type Signature<Args extends unknown[], Result> = ((...args: Args) => Result) | (new (...args: Args) => Result);
 type Container<Part> = Promise<Part> | AsyncGenerator<Part> | readonly Part[];
 
-/** A generator that can also be awaited is compared by its rows. */
+/** A generator that can also be awaited is compared only by what it yields. */
 type AsGenerator<Type> = Type extends AsyncGenerator<infer Row> ? AsyncGenerator<Row> : Type;
 
 type LostArguments<Old, New, Path extends string> = LostMembers<Old, New, keyof Old & `${number}`, `${Path}.arguments`>;
