@@ -23,8 +23,9 @@ func outlast(parent context.Context, d time.Duration) (context.Context, context.
 	return ctx, func() { unhook(); cancel() }
 }
 
-// callContext bounds a call that a drain must not interrupt. An abort shortens it, and once the
-// cluster has left such a call unanswered, the remaining ones do not wait at all.
+// callContext returns the context for a call that must go on while the worker drains. The context ends after timeout, or
+// partingTime after the work is aborted. If one call has used up that extra time, the cluster is not answering. Then noGrace is set,
+// and later calls get no extra time.
 func (w *worker) callContext(timeout time.Duration) (context.Context, context.CancelFunc) {
 	if w.noGrace.Load() {
 		return w.working, func() {}
@@ -40,12 +41,12 @@ func (w *worker) callContext(timeout time.Duration) (context.Context, context.Ca
 	}
 }
 
-// closingCalls is the context of all calls that begin to end a lease at about the same time. One for each
-// call would take a third of an item's allocations.
+// closingCalls is a context that is shared by the calls which end leases, if they begin at about the same time.
+// A separate context for each call would cause a third of the memory allocations per item.
 type closingCalls struct {
 	ctx    context.Context
-	cancel context.CancelFunc // is not needed: ctx ends by its deadline, or with the worker
-	done   func()
+	cancel context.CancelFunc // nobody needs to call it, because ctx ends by its deadline or with the worker
+	done   func()             // each call runs this when it is over; it sets noGrace as in callContext
 	madeAt time.Time
 }
 

@@ -10,10 +10,11 @@ import (
 // A worker drains when it has been told to stop: it claims nothing more, and lets its running jobs finish.
 // WorkOptions.DrainTimeout bounds that time.
 
-// abortable tells whether the options can stop the functions while their leases live.
+// abortable tells whether the options let the worker stop a running job although the job still holds its lease.
 func (w *worker) abortable() bool { return w.opts.Abort != nil || w.opts.DrainTimeout > 0 }
 
-// limitDrain aborts the work once DrainTimeout has passed since stopping ended. It returns early when ctx ends.
+// limitDrain waits until the context stopping ends, which begins the drain. DrainTimeout later it aborts the work.
+// It returns early when ctx ends.
 func (w *worker) limitDrain(ctx, stopping context.Context, abort func()) {
 	select {
 	case <-stopping.Done():
@@ -29,8 +30,9 @@ func (w *worker) limitDrain(ctx, stopping context.Context, abort func()) {
 	}
 }
 
-// giveBackIfStuck gives back the items of a function that ignores the end of the drain. The process is probably
-// about to be killed, which would cost each of them an attempt. Call returned when the function has returned.
+// giveBackIfStuck gives the leased items back if their job goes on running after the drain timeout has told it to stop.
+// The process is probably about to be killed, which would cost each item an attempt.
+// The caller must call the resulting function once the job has returned.
 func (w *worker) giveBackIfStuck(leases []*Lease) (returned func()) {
 	over := make(chan struct{})
 	unhook := context.AfterFunc(w.parting, func() {
@@ -40,10 +42,12 @@ func (w *worker) giveBackIfStuck(leases []*Lease) (returned func()) {
 		}
 		attempts := w.endAll(leases, func(i int) Attempt { return w.giveBack(leases[i], ErrAborted) })
 		for i, lease := range leases {
+			// Record that the attempt has ended, so that the worker does not end it again if the job returns after all.
 			lease.elsewhere.Store(&attempts[i])
 		}
 	})
 	return func() {
+		// unhook returns false if the items are already being given back. Wait until that is finished.
 		if !unhook() {
 			<-over
 		}

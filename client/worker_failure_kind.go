@@ -13,7 +13,9 @@ func (l *Lease) failureKind(cause error) boardpb.FailureKind {
 	if kind == boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED && errors.Is(cause, ErrTimeLimit) {
 		return boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT
 	}
-	if l.hasRefusedCount() { // the job has paid for something that no budget knows of, and would do so on every try
+	// The job tried to report a count, such as a cost, and that was refused. So the job has paid for something that no budget
+	// knows of, and would do so on every try. The failure therefore counts as a crash, which gets no extra tries.
+	if l.hasRefusedCount() {
 		return boardpb.FailureKind_FAILURE_KIND_CRASH
 	}
 	return kind

@@ -14,15 +14,15 @@ import (
 	"raftboard/internal/worker/workerlimit"
 )
 
-// This file gets the error of a job to the board. A failed attempt stores it as its reason, which is short. An error that
-// is too long for that, or whose attempt does not end as a failure, goes to the attempt's log or progress instead.
+// This file sends the error of a job to the board. A failed attempt stores the error as its reason, which is a short text.
+// If the error is too long for a reason, or the attempt does not end as a failure, the error goes to the attempt's log or progress.
 
 const (
 	maxReason = 512     // bytes of valid UTF-8 that a failure may carry
-	maxCause  = 8 << 10 // bytes of an error or a stack in a log, so that the job's own output stays
+	maxCause  = 8 << 10 // bytes of an error or a stack in a log; more could push the job's own output out of the log
 )
 
-// safeText masks a text and makes it one that the board takes.
+// safeText masks the secrets in a text. It also removes NUL bytes and invalid UTF-8, which the board refuses.
 func (c *Client) safeText(text string) string {
 	return c.secrets().Mask(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", ""), ""))
 }
@@ -31,8 +31,8 @@ func cutText(text string, bytes int) string {
 	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
 }
 
-// fitReasons makes the reasons of a command's failures and releases ones that the board takes. A program passes on whatever error it
-// met, and a refusal of that text would leave the item held.
+// fitReasons cleans and shortens the reason of each failure and release in cmd, so that the board accepts it.
+// A program may pass any error as a reason. If the board refused the command for that text, the item would stay held.
 func fitReasons(cmd *boardpb.Command) {
 	for _, op := range failuresIn(cmd) {
 		if reason := fitReason(op.GetReason()); reason != op.GetReason() {
@@ -50,7 +50,8 @@ func fitReason(text string) string {
 	return cutText(withoutRedraws(strings.ReplaceAll(text, "\x00", "")), maxReason)
 }
 
-// withoutRedraws shortens an error that quotes a command's output and does not fit into a reason.
+// withoutRedraws shortens a text that is too long for a reason. An error may quote a command's output, with many states of
+// a progress bar. Only the last state of each such row is kept.
 func withoutRedraws(text string) string {
 	if len(text) <= maxReason {
 		return text
@@ -58,7 +59,7 @@ func withoutRedraws(text string) string {
 	return redraw.Last(text)
 }
 
-// wordsOf is the text of an error for the board. Of a huge one it keeps both ends, because wrapping puts the root cause last.
+// wordsOf returns the text of an error for the board. If the text is huge, it keeps both ends, because wrapping puts the root cause last.
 func (c *Client) wordsOf(err error) string {
 	text := withoutRedraws(c.safeText(err.Error()))
 	switch {
@@ -73,7 +74,8 @@ func (c *Client) wordsOf(err error) string {
 	return text
 }
 
-// addsNothing tells whether an error only repeats what the board knows. An error that wraps such a one has words of its own, and does add something.
+// addsNothing tells whether an error only repeats what the board already knows, such as that the lease is lost.
+// It does not unwrap errors for that comparison, because a wrapper has a text of its own, which does add something.
 func addsNothing(err error) bool {
 	if later, ok := errors.AsType[retryAfterError](err); ok && later.cause == nil {
 		return err.Error() == later.Error()
@@ -81,21 +83,24 @@ func addsNothing(err error) bool {
 	return slices.Contains([]error{nil, context.Canceled, ErrLost, ErrItemCancelled, ErrTimeLimit, ErrWorkEnded, errNoResult}, err)
 }
 
-// logCause writes an error to the attempt's log, for a case in which the reason does not have all of it.
+// logCause writes an error to the attempt's log. It is used when the attempt's reason will not hold the whole error.
 func (l *Lease) logCause(err error) {
 	if !addsNothing(err) && l.sendsOutput() {
 		words := l.loop.c.wordsOf(err)
-		if words == ErrItemCancelled.Error() { // the item may be back in the queue
+		// The usual text says that the item is cancelled. That may be untrue, because the item may be back in the queue.
+		if words == ErrItemCancelled.Error() {
 			words = "this attempt was cancelled, with its item or by a retry of a prerequisite"
 		}
 		l.openLog().Explain(words)
 	}
 }
 
-// preserveCause is logCause for an error that gets into no reason at all. If the attempt has no log, the error goes into its progress.
+// preserveCause is logCause for an error that will not appear in any reason. If the attempt has no log, the error goes into
+// the attempt's progress text.
 func (l *Lease) preserveCause(err error) {
 	l.logCause(err)
-	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork} // the job's own progress says more
+	// These errors are not kept in that way, because the job's own progress text says more than they do.
+	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork}
 	if !addsNothing(err) && !slices.ContainsFunc(known, func(e error) bool { return e.Error() == err.Error() }) {
 		l.openLog().Keep(l.loop.c.wordsOf(err), l.sendsOutput())
 	}
@@ -112,7 +117,7 @@ func (w *worker) needsLog(lease *Lease, err error) bool {
 // givesNoReason tells whether the attempt is going to end without a failure that has err as its reason.
 func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock {
-		return false // see overdueWith
+		return false // the attempt fails at its time limit, and overdueWith puts err into that failure's reason
 	}
 	_, postpones := errors.AsType[retryAfterError](err)
 	if postpones || blameless(err) || errors.Is(err, ErrStopWork) { // the item is given back, not failed
@@ -133,8 +138,9 @@ func (l *Lease) overdueWith(err error) error {
 	return fmt.Errorf("%w: %s", l.overdue(), l.loop.c.wordsOf(err))
 }
 
-// logBatchCauses moves the log of a batch to its first item that is not done, because a purge of the done items
-// takes their logs too. A cause that the others have in common with that item is stored once.
+// logBatchCauses stores the log and the errors of a batch in which some items are not done. The batch has one log, which belongs
+// to its first item. A purge of the done items removes their logs too, so the log is copied to the first item that is not done,
+// the carrier. The other items that are not done refer to the carrier's log, so an error that they have in common is stored once.
 func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 	first := slices.IndexFunc(results, func(r ItemResult) bool { return r.Err != nil })
 	if first < 0 {
@@ -161,7 +167,8 @@ func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 
 var errNoReturn = errors.New("the work function panicked or called runtime.Goexit")
 
-// abandon ends the attempts of a function that did not return, and then lets its panic go on. Its slot is gone, so the worker stops.
+// abandon ends the attempts of a job that panicked or called runtime.Goexit, and then lets the panic go on.
+// The goroutine that ran the job can take no further items, so the whole worker stops.
 func (w *worker) abandon(panicked any, leases ...*Lease) {
 	cause := errNoReturn
 	if panicked != nil {

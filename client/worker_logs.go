@@ -17,14 +17,15 @@ func (b *Board) Logs(ctx context.Context, q *wirepb.LogsQuery, opts ReadOptions)
 	return resp.GetLogs(), at, err
 }
 
-// Runs counts the items of each run of nested keys, such as claims/monday/**.
+// Runs counts the items of each run. A run is a group of nested keys, such as claims/monday/**.
 func (b *Board) Runs(ctx context.Context, q *wirepb.RunsQuery, opts ReadOptions) (*wirepb.RunsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Runs{Runs: q}})
 	return resp.GetRuns(), at, err
 }
 
-// Report stores output, progress and counts of the caller's attempts at once. Result.Results has the refusals of single
-// reports. A job that has its Lease uses [Lease.Logger] and [Lease.Progress] instead. It needs feature level 4.
+// Report stores the output, progress and counts of several of the caller's attempts in one command. The board may refuse single
+// reports, and lists those refusals in Result.Results. Report needs feature level 4.
+// A job that has its Lease uses [Lease.Logger] and [Lease.Progress] instead.
 func (b *Board) Report(ctx context.Context, attempts ...*boardpb.AttemptReport) (*boardpb.Result, error) {
 	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: attempts}}})
 }
@@ -32,7 +33,7 @@ func (b *Board) Report(ctx context.Context, attempts ...*boardpb.AttemptReport) 
 // logPollInterval is how often FollowLogs asks. Output makes no events, so there is nothing to watch.
 const logPollInterval = 300 * time.Millisecond
 
-// FollowLogs calls each a few times a second with the output that is new, which may be none. It goes on through
+// FollowLogs calls the function each a few times a second, and passes it the new output, which may be empty. It goes on through
 // outages and later attempts until the item is done, parked or cancelled. If q names an attempt, it follows only that one.
 // It returns ErrNotFound if the item is removed meanwhile.
 func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*wirepb.LogsAnswer) error) error {
@@ -40,11 +41,13 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 	q = proto.CloneOf(q)
 	for answered := false; ; answered = true {
 		got, _, err := b.Logs(ctx, q, ReadOptions{})
+		// An error in the first read is always returned. After that, an error that passes with time only causes another read.
 		if err != nil && (!answered || !survivable(err)) {
 			return err
 		}
 		awaitedFirstAttempt := answered && q.Generation == 0
-		if err == nil && awaitedFirstAttempt && len(got.Attempts) > 1 { // several began since the last read, so start at the oldest
+		// The item had no attempt at the last read, and now has several. They are listed newest first, so start at the last.
+		if err == nil && awaitedFirstAttempt && len(got.Attempts) > 1 {
 			q.Generation = got.Attempts[len(got.Attempts)-1].Generation
 			continue
 		}
@@ -54,8 +57,8 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 			}
 			q.Attempt, q.Generation, q.FromStdout, q.FromStderr = 0, got.Generation, got.NextStdout, got.NextStderr
 			switch next := generationAfter(got); {
-			case got.More:
-			case onlyOne || next == 0 && hasEnded(got.Status):
+			case got.More: // this attempt has more output, so the next read stays with it
+			case onlyOne || next == 0 && hasEnded(got.Status): // the caller wants no further attempt, or none will come
 				return nil
 			case next > 0:
 				q.Generation, q.FromStdout, q.FromStderr = next, 0, 0
@@ -68,7 +71,7 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 	}
 }
 
-// generationAfter returns the generation of the attempt that followed the one whose log this is, or 0.
+// generationAfter returns the generation of the next attempt after the one that log belongs to, or 0 if there is none.
 func generationAfter(log *wirepb.LogsAnswer) uint64 {
 	for _, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation > log.Generation {

@@ -31,6 +31,8 @@ func (w *worker) restNeedsStore(p WorkProgress) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	counts := p.Queue.GetCounts()
+	// The worker still has work if more items are unblocked than it must leave alone. It leaves alone the items that need
+	// the store, those that are assigned to other names, and the stranded ones, whose files no running worker's disk can hold.
 	unblocked := counts.GetReady() + counts.GetDelayed() + counts.GetHeld()
 	hasOtherWork := unblocked > uint64(len(w.needStore))+p.Queue.GetForOthers()+p.Queue.GetStranded().GetItems()
 	if len(w.needStore) == 0 || hasOtherWork {

@@ -9,7 +9,7 @@ import (
 // slotWarningsPerMinute keeps the log short in an outage, when every slot pauses.
 const slotWarningsPerMinute = 3
 
-// pausedSlots warns when the board pauses a slot, which is one of the jobs that a worker may run at once.
+// pausedSlots warns when the board pauses a slot. A worker has one slot for each job that it may run at the same time.
 // Only the first pause of each slot since its last success gets a warning.
 type pausedSlots struct {
 	mu         sync.Mutex

@@ -14,12 +14,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A worker describes itself to the board whenever it opens a loop: its host, its slot and its policy. The board uses that
-// to list workers, and to choose which of them gets an item.
+// A worker runs its jobs in parallel slots. Each slot opens a loop, which is a session on the board that holds leases.
+// In doing so the worker describes itself: its host, the slot's number, and its policy, which is the options that the board acts on.
+// The board uses that to list workers, and to choose which of them gets an item.
 
 // ThisProcess names the host and the id of this process, for LoopOptions.Process.
 func ThisProcess() *boardpb.Process {
-	host, _ := os.Hostname() // the board takes an empty one
+	host, _ := os.Hostname() // after an error the name is empty, which the board accepts
 	return &boardpb.Process{Host: cutText(plainWord(host), 64), Pid: uint32(os.Getpid())}
 }
 
@@ -37,7 +38,8 @@ func isWordCharacter(c rune) bool {
 	return unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("._", c)
 }
 
-// Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.
+// Slot returns the number of the worker's slot that holds the lease, counted from 0. A job can use it to choose a GPU.
+// Outside a worker it returns the slot that LoopOptions.Process gives.
 func (l *Lease) Slot() int { return l.loop.slot }
 
 func workerProcess(opts WorkOptions) *boardpb.Process {
@@ -58,7 +60,9 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	if w.opts.RetryFor > 0 {
 		loop, err = w.openRetryingLoop(named)
 	} else if loop, err = w.b.OpenLoop(w.claiming, named); errors.Is(err, ErrBadRequest) {
-		loop, err = w.b.OpenLoop(w.claiming, opts) // if the pattern is at fault, the claim's refusal says so better
+		// The board may have refused the pattern in the worker's description. Open the loop without the description,
+		// because the refusal of the first claim explains a bad pattern better.
+		loop, err = w.b.OpenLoop(w.claiming, opts)
 	}
 	if err == nil {
 		loop.worker, loop.slot = w, slot
@@ -72,7 +76,7 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	return loop, err
 }
 
-// drainNoticeAfter spares the commits of a worker whose jobs end at once.
+// drainNoticeAfter delays the notice that a worker drains. A worker whose jobs end at once is gone by then, and saves those commits.
 const drainNoticeAfter = 200 * time.Millisecond
 
 // announceDrain tells the board when the worker stops claiming, so that the board holds no item back for it.
@@ -85,10 +89,11 @@ func (w *worker) announceDrain(ctx context.Context) {
 	process := proto.CloneOf(w.process)
 	process.Policy.Draining = true
 	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.features.lacks(featureWorkerPolicy) {
-		call, cancel := outlast(ctx, time.Second) // a loop that is left open would keep the worker on the board
+		// The call may outlast ctx, because a loop that was left open would make the board go on listing the worker.
+		call, cancel := outlast(ctx, time.Second)
 		loop, err := w.b.OpenLoop(call, LoopOptions{Label: w.opts.Loop.Label, Process: process})
 		if err == nil {
-			_ = loop.Close(call) // else it ends by itself
+			_ = loop.Close(call) // if this fails, the loop expires by itself
 		}
 		if cancel(); !survivable(err) {
 			return

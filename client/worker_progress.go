@@ -23,7 +23,8 @@ type WorkProgress struct {
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
-	// The last report also counts the feeders of [Board.QueueWithFeeders], for which no worker waits.
+	// The last report also counts feeders, which are unfinished items whose completion will make a trigger post to the pattern.
+	// No worker waits for those. See [Board.QueueWithFeeders].
 	Queue *wirepb.QueueAnswer
 }
 
@@ -68,8 +69,8 @@ func (w *worker) attemptEnded(slot int, a Attempt) {
 	}
 }
 
-// countEvery is how often the monitor counts the queue. No claim tells a worker that another worker
-// has finished the last item.
+// countEvery is how often the monitor counts the queue. It has to poll, because a waiting claim does not learn that
+// another worker has finished the last item.
 const countEvery = 500 * time.Millisecond
 
 // monitor reports progress, and with UntilEmpty stops the worker when nothing is left.
@@ -103,7 +104,8 @@ func (w *worker) monitor(ctx context.Context) {
 	}
 }
 
-// stopIfEmpty judges one count of the queue, or the error that came instead.
+// stopIfEmpty stops the worker if the counts in p show that it has nothing left to do. If the queue could not be counted,
+// err says why, and that stops the worker too.
 func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
 	stranded := p.Queue.GetStranded()
@@ -114,8 +116,8 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
 	case err != nil:
 		w.stop(err)
-	case p.Running > 0 || p.Queue.GetOpen():
-	case p.Left() > stranded.GetItems():
+	case p.Running > 0 || p.Queue.GetOpen(): // a job still runs, or more items are expected, so the worker goes on
+	case p.Left() > stranded.GetItems(): // some items can still succeed, unless they all need a store for attachments
 		if err := w.restNeedsStore(p); err != nil {
 			w.stop(err)
 		}
@@ -142,7 +144,7 @@ func (w *worker) finalProgress() {
 	}
 	ctx, cancel := w.callContext(partingTime)
 	defer cancel()
-	queue, _, _ := w.b.QueueWithFeeders(ctx, w.opts.Pattern, 0, ReadOptions{}) // nil says that the board did not tell
+	queue, _, _ := w.b.QueueWithFeeders(ctx, w.opts.Pattern, 0, ReadOptions{}) // after an error queue is nil, which WorkProgress allows
 	w.tellProgress(queue)
 }
 
@@ -151,8 +153,8 @@ type StuckError struct {
 	Pattern string
 	Parked  uint64 // items of the pattern that are parked
 	Stuck   uint64 // items of the pattern that are blocked until somebody acts
-	// Causes are up to 10 of the items to act on. Status tells their kinds apart: parked ones, cancelled ones that
-	// others need, and blocked ones that come after a pattern which no item has matched.
+	// Causes are up to 10 of the items on which somebody must act. The Status of each tells which of three kinds it is:
+	// a parked item, a cancelled item that others need, or a blocked item that waits for a pattern which no item has matched.
 	Causes []*boardpb.Lease
 	// Stranded counts the items that wait for a worker whose disk can hold their files. It is nil if there are none.
 	Stranded *wirepb.Stranded

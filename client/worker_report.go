@@ -31,13 +31,17 @@ func (b *Board) reportLink() joblog.Link {
 	return joblog.Link{Send: b.sendReport, Secrets: b.c.secrets, Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}
 }
 
-// secrets lists the texts to mask. It does not call Config.TokenFunc, which may be slow, but knows the token of the last session.
+// secrets lists the texts to mask. It does not call Config.TokenFunc, which may be slow. It takes the token that the last
+// session used instead.
 func (c *Client) secrets() secrets.List {
-	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current() // what the file held before stays a secret
+	// If the token file cannot be read, knownSecrets still remembers the tokens that the file held before.
+	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current()
 	used, _ := c.usedToken.Load().(string)
 	return c.knownSecrets.Find(os.Environ(), token, used)
 }
 
+// sendReport sends a report in a command of its own. It returns a lasting refusal as a result, and not as an error.
+// An error thus means that a later try may succeed.
 func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardpb.Result, error) {
 	if b.features.lacks(featureReports) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
@@ -52,13 +56,15 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 	return ans.result, err
 }
 
-// submitLast sends a command that ends the lease, with the rest of the log. It attaches the log only if the cluster
-// is known to accept one, so that no result is ever refused for its log. The counts never arrive later than the result.
+// submitLast sends a command that ends the lease, together with the unsent part of the attempt's log. It attaches the log only if
+// the cluster is known to accept that, so that no result is ever refused because of its log.
+// The attempt's counts never arrive later than its result.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	log := l.log.Load()
 	if log == nil {
 		return l.submit(ctx, work, cmd)
 	}
+	// The log must hear through answered whether the board accepted the command, and whether the report went with it.
 	report, answered := log.Ride(cmd.GetComplete() != nil)
 	var whole *boardpb.Report
 	if report != nil {
@@ -73,7 +79,8 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	return ans, err
 }
 
-// attachReport puts a report on a command if the cluster accepts that and both fit. Otherwise it sends the report's counts ahead.
+// attachReport puts a report on a command if the cluster accepts that and the two are small enough together.
+// Otherwise it sends only the report's counts now, so that they arrive before the command.
 func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
 	if report == nil {
 		return nil
@@ -90,7 +97,8 @@ func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *
 	return err
 }
 
-// fitWithCounts is how many of a batch's steps fit into one command together with their counts, and at least one.
+// fitWithCounts returns how many of the tickets fit into one command, and at least one. A ticket has the step that ends one
+// item of a batch, and that item's report. Of a report only the counts must fit, because its output can follow later.
 func fitWithCounts(tickets []*ticket) int {
 	if !slices.ContainsFunc(tickets, func(t *ticket) bool { return t.report != nil }) {
 		return len(tickets)
@@ -104,11 +112,13 @@ func fitWithCounts(tickets []*ticket) int {
 	return len(tickets)
 }
 
+// leastBytes is the room that a ticket needs in a command if its report is reduced to the counts.
 func (t *ticket) leastBytes() int {
 	return proto.Size(t.step) + packedExtra + proto.Size(counts.Only(t.report))
 }
 
-// reportOf joins the reports of a batch's steps. It takes those that do not fit out of their tickets, and keeps only their counts.
+// reportOf joins the reports of a batch's tickets into one. If a ticket's report does not fit, reportOf includes only its counts,
+// and sets the ticket's report to nil to show that the rest was not sent.
 func reportOf(tickets []*ticket) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
 	room := sync.OnceValue(func() int {
@@ -147,8 +157,9 @@ func (l *Lease) endLog() {
 	}
 }
 
-// flushLogs sends what is left of the logs of ended leases, because the process may exit next. A worker leaves that to
-// its next report. If the board does not answer, the attempts have ended all the same, and the client keeps trying.
+// flushLogs sends what is left of the logs of ended leases, because the process may exit next. It skips the leases of a worker,
+// which sends the rest with its next regular report. It also skips a lease for which Finish or FinishBatch will flush the log.
+// If the board does not answer, the attempts have ended all the same, and the client keeps trying in the background.
 func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
 	var logs []*joblog.Log
 	for _, lease := range leases {
@@ -159,7 +170,8 @@ func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
 	if len(logs) == 0 {
 		return
 	}
-	if errors.Is(context.Cause(ctx), ErrWorkEnded) { // it is the context of the lease that has just ended
+	// The caller may have passed the context of the lease that has just ended. Its end must not prevent the flush.
+	if errors.Is(context.Cause(ctx), ErrWorkEnded) {
 		ctx = context.WithoutCancel(ctx)
 	}
 	_ = l.b.flush(ctx, logs)
@@ -193,7 +205,8 @@ func (w *worker) flushLogs() {
 	}
 }
 
-// flush gives up output at once in an outage. Budgets rest on counts, so for those it keeps trying for closingTime.
+// flush sends the unsent part of the logs. In an outage it returns at once if only output is unsent.
+// If counts are unsent, it keeps trying for closingTime, because budgets depend on them.
 func (b *Board) flush(ctx context.Context, logs []*joblog.Log) error {
 	for began := time.Now(); ; {
 		err := b.reporter().Flush(ctx, logs...)

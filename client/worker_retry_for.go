@@ -28,8 +28,8 @@ func checkRetryFor(opts WorkOptions) error {
 	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "retry_for", Message: problem, Hint: fix}}
 }
 
-// openRetryingLoop opens a loop of a worker with RetryFor. It has no plainer form to fall back on, because the board
-// would then park items in the first outage.
+// openRetryingLoop opens a loop, which is a session on the board, for a worker with RetryFor. If the board refuses the options,
+// it does not try again without them, because the board would then park items in the first outage.
 func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
 	if opts.Process.GetSlot() == 0 && !w.knowsNamespaces {
 		if err := w.warnOfNamespaceLimits(); err != nil {
@@ -46,10 +46,12 @@ func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
 	return loop, err
 }
 
-// warnOfNamespaceLimits names each namespace whose max_attempts parks an item before its pauses add up to RetryFor.
+// warnOfNamespaceLimits warns of each namespace whose max_attempts would park an item before the item's pauses add up to RetryFor.
 func (w *worker) warnOfNamespaceLimits() error {
 	described, _, err := w.b.Describe(w.claiming, ReadOptions{})
-	if survivable(err) { // the first write may create the board, and it explains any other refusal better
+	// Only an error that passes with time is returned, so that the caller tries again. Other errors are ignored: a missing board
+	// may be created by the first write, and the refusal of that write explains any other problem better.
+	if survivable(err) {
 		return err
 	}
 	for _, ns := range workerlimit.Namespaces(w.opts.Pattern, described.GetHead().GetSettings()) {
@@ -66,8 +68,9 @@ func (w *worker) warnOfNamespaceLimits() error {
 	return nil
 }
 
-// sharedFailure is what the error of a batch's function means for each of the items that have no result. If there are several,
-// it does not say which one is bad. So under RetryFor it parks none, and each gets a call of its own.
+// sharedFailure turns the error of a batch's function into the error for each of the items that have no result.
+// If there are several such items, a permanent error does not tell which of them is bad. So under RetryFor the error loses its
+// permanence: no item is parked, and each is tried again in a call of its own.
 func (w *worker) sharedFailure(failure error, items int) error {
 	if w.opts.RetryFor > 0 && items > 1 && isPermanent(failure) {
 		return sharedError{failure}
@@ -75,7 +78,7 @@ func (w *worker) sharedFailure(failure error, items int) error {
 	return failure
 }
 
-// sharedError undoes Permanent.
+// sharedError wraps an error so that a Permanent inside it no longer parks the item.
 type sharedError struct{ error }
 
 func (e sharedError) Unwrap() error { return e.error }

@@ -8,10 +8,12 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
-// endSteps returns the error that ends an attempt whose function has returned err.
+// endSteps returns the error that ends an attempt whose function has returned err. A fault of one of the job's steps
+// takes the place of err. If the attempt has failed, endSteps first lets the running steps finish.
 func (w *worker) endSteps(lease *Lease, err error) error {
 	failed := err != nil || lease.stepFault() != nil
-	if failed && lease.loop.worker == w { // the caller of Finish has its own deadline
+	// Only a worker's own leases wait. Any other lease comes from a call of Finish, whose caller has a deadline of its own.
+	if failed && lease.loop.worker == w {
 		w.awaitSteps(lease)
 	}
 	return cmp.Or(lease.stepFault(), err)

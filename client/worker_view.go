@@ -8,7 +8,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// strictJobKey finds the lease in the context of a strict worker's job, so that Board.View knows which job asks.
+// strictJobKey is the context key under which a strict worker stores a job's lease, so that Board.View knows which job calls it.
 type strictJobKey struct{}
 
 func (w *worker) withStrictJob(ctx context.Context, lease *Lease) context.Context {
@@ -18,9 +18,12 @@ func (w *worker) withStrictJob(ctx context.Context, lease *Lease) context.Contex
 	return context.WithValue(ctx, strictJobKey{}, lease)
 }
 
-// forStrictJob names the job of ctx in a query. A view would otherwise leave out what all jobs of the worker have written.
+// forStrictJob adds to a query which job asks, if ctx belongs to a job of a strict worker.
+// A view hides the caller's own writes, and all jobs of a worker write under one name. So without this addition,
+// the view would also hide what the worker's other jobs have written.
 func (b *Board) forStrictJob(ctx context.Context, q *wirepb.ViewQuery) *wirepb.ViewQuery {
 	lease, inJob := ctx.Value(strictJobKey{}).(*Lease)
+	// With Job or Mine, the caller has already chosen which of its own writes the view shows.
 	callerHasChosen := q.Job != nil || q.Mine
 	if !inJob || lease.loop.b != b || callerHasChosen {
 		return q

@@ -110,7 +110,8 @@ func (e *evidence) cancellations() (bool, string) {
 	return cancels > 0 && cancels == len(e.cancelled) && withResult == 0, fmt.Sprintf("%d of %d cancelled prompts have a result", withResult, cancels)
 }
 
-// attempts compares the board's count of a prompt's attempts with its grants that did not end in a 429.
+// attempts checks that an answer of 429 uses up no attempt. A worker releases the prompt after a 429.
+// So the board must count no more attempts at a prompt than the prompt had grants without a release.
 func (e *evidence) attempts() (bool, string) {
 	grants, _ := e.perPrompt(isGrant)
 	releases, postponed := e.perPrompt(is(boardpb.Kind_KIND_RELEASE))
@@ -121,11 +122,12 @@ func (e *evidence) attempts() (bool, string) {
 	return postponed > 0 && used == 0, fmt.Sprintf("%d answers of 429 used %d attempts", postponed, used)
 }
 
+// pause checks that no prompt started while the queue was paused.
 func (e *evidence) pause() (bool, string) {
 	var paused, resumed *boardpb.Event
 	for _, event := range e.feed {
 		switch {
-		case event.Kind != boardpb.Kind_KIND_QUEUE_SET:
+		case event.Kind != boardpb.Kind_KIND_QUEUE_SET: // only changes of the queue's rule matter
 		case strings.HasPrefix(event.Reason, "paused"):
 			paused = event
 		case paused != nil && resumed == nil:
@@ -139,7 +141,9 @@ func (e *evidence) pause() (bool, string) {
 	return during == 0, fmt.Sprintf("%d prompts started during the pause of %.1f s", during, float64(resumed.WallMs-paused.WallMs)/1000)
 }
 
+// rate checks that no more than perSecond prompts started within any second.
 func (e *evidence) rate() (bool, string) {
+	// window has the times, in milliseconds, of the grants within the second up to the current event.
 	var window []int64
 	most := 0
 	for _, event := range e.feed {
@@ -154,6 +158,7 @@ func (e *evidence) rate() (bool, string) {
 	return most <= perSecond, fmt.Sprintf("at most %d prompts started within any second", most)
 }
 
+// report checks that the report started once, after the last prompt had ended, and that it counted every answer.
 func (e *evidence) report() (bool, string) {
 	starts, later := 0, 0
 	for _, event := range e.feed {

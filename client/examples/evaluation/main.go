@@ -3,7 +3,7 @@
 //
 // It steers the run with the commands that you would type, and prints them. Halfway it pauses the queue,
 // cancels one part and kills the leader. It retries the failures with one command, and a report runs last.
-// worker.go is all that a worker is, and checks.go judges the run by the board's feed.
+// worker.go has the whole code of a worker, and checks.go judges the run by the board's feed of events.
 package main
 
 import (
@@ -93,7 +93,8 @@ func (r *run) interrupt(ctx context.Context) error {
 	return r.commands(ctx, []string{"queue", "list"}, []string{"queue", "resume", allPrompts})
 }
 
-// retry takes one round, unless the machine is so busy that healthy prompts exceed the time limit too.
+// retry puts the parked prompts back until none is left. One round is enough, unless the machine is so busy that
+// healthy prompts exceed the time limit too.
 func (r *run) retry(ctx context.Context) error {
 	for {
 		counts, err := r.await(ctx, func(n *boardpb.NamespaceCounts) bool { return n.GetReady()+n.GetDelayed()+n.GetHeld() == 0 })
@@ -131,7 +132,7 @@ func (r *run) commands(ctx context.Context, lines ...[]string) error {
 	return nil
 }
 
-// await waits for the counts of the prompts. It gives up when they stand still, not when they change slowly.
+// await polls the counts of the prompts until reached accepts them. It gives up only if the counts stop changing.
 func (r *run) await(ctx context.Context, reached func(*boardpb.NamespaceCounts) bool) (counts *boardpb.NamespaceCounts, err error) {
 	const patience = 2 * time.Minute
 	for changed := time.Now(); time.Since(changed) < patience; time.Sleep(100 * time.Millisecond) {
@@ -146,7 +147,7 @@ func (r *run) await(ctx context.Context, reached func(*boardpb.NamespaceCounts) 
 	return nil, fmt.Errorf("the queue has not moved for %v: %v", patience, counts)
 }
 
-// writePrompts mixes the parts, so that each is half done when the run is.
+// writePrompts writes the file of prompts. It interleaves the five parts, so that each part is half done when half of the run is.
 func writePrompts(path string) error {
 	parts := []string{"algebra", "code", "history", "law", "poetry"}
 	var file bytes.Buffer

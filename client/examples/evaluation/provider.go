@@ -10,9 +10,10 @@ import (
 
 const (
 	perSecond = 200 // the requests that the provider accepts within any second
-	// The provider turns every overloadEvery-th prompt away more often than the prompt has attempts.
+	// The provider answers 429 to one in overloadEvery prompts. It does so overloadTimes in a row, which is more often than
+	// the prompt has attempts. So the prompt succeeds only if a 429 uses up no attempt.
 	overloadEvery, overloadTimes = 50, maxAttempts + 1
-	// It never answers every hangEvery-th prompt, until it is repaired.
+	// The provider does not answer one in hangEvery prompts at all, until it is repaired.
 	hangEvery = 251
 	thinkTime = 20 * time.Millisecond
 )
@@ -24,7 +25,7 @@ type provider struct {
 	refused  map[int]int // how often each prompt was turned away as overloaded
 	repaired bool
 
-	tooFast, overloaded, hung int // requests
+	tooFast, overloaded, hung int // how many requests met each kind of trouble
 }
 
 func (s *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -47,7 +48,7 @@ func (s *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 	default:
 		time.Sleep(thinkTime)
-		if p.ID%7 == 0 { // an evaluation needs something to find
+		if p.ID%7 == 0 { // answer wrongly, so that the evaluation has mistakes to find
 			b++
 		}
 		_, _ = fmt.Fprintln(w, a+b) // the caller may have gone

@@ -39,7 +39,8 @@ type score struct {
 	Correct  int `json:"correct"`
 }
 
-// worker works on the prompts, and asks for the report from the start. The board decides when either may begin.
+// worker runs two Work calls side by side: one for the prompts, and one for the item that makes the report.
+// The board grants that item only after the prompts have ended.
 func worker(ctx context.Context, board *client.Board, args []string) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

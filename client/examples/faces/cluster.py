@@ -35,9 +35,10 @@ def forget_environment() -> None:
 
 
 def free_addresses(count: int) -> list[str]:
-    """Stay below the ports that the system gives to outgoing connections.
+    """Return addresses with free ports, below the range that the system gives to outgoing connections.
 
-    Like deploy/localcluster, it holds the UDP port of each number, which keeps other clusters off the TCP port.
+    Like deploy/localcluster, this process binds the UDP port with the same number, and holds it until it exits.
+    Other clusters try that UDP port first too, so they keep off the TCP port.
     """
     found: set[str] = set()
     while len(found) < count:
@@ -115,7 +116,7 @@ class Cluster:
         return self.urls[node:] + self.urls[:node]
 
     def operator(self, url: str | None = None, strict: bool = False, **options: Any) -> raftboard.Board:
-        """A node's certificate has the operator role."""
+        """Connect as an operator. With TLS, the client shows a node's certificate, which has the operator role."""
         if self.secure:
             options |= {"cacert": self.cacert, "cert": self.folder / "n0.crt", "key_file": self.folder / "n0.key"}
         connect = raftboard.connect if strict else raftboard.Board

@@ -61,6 +61,8 @@ class Schedule:
     async def pace(self, name: str) -> None:
         """A worker calls this once for each item, while it holds the lease."""
         self.claims[name] += 1
+        # All workers stop at their 20th item until just before the kill, and at their 30th until the kill is over.
+        # At its 40th item, each waits until the others have come as far.
         if self.claims[name] >= 20:
             self.ready[name].set()
             await self.go.wait()

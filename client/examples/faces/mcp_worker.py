@@ -18,7 +18,7 @@ MAX_CONNECTIONS = 100
 
 
 class Worker:
-    """Remembers its next call and that call's idempotency key, so that it can repeat it on another node."""
+    """Remembers its next call with the call's idempotency key, so that another node can be sent the same call."""
 
     def __init__(self, pace: Callable[[], Awaitable[None]]) -> None:
         self.pace = pace

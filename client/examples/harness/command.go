@@ -15,7 +15,8 @@ func (h *Host) Command(ctx context.Context, args ...string) (*exec.Cmd, error) {
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, h.binary, args...)
-	cmd.Args[0] = "raftboard" // a test binary acts as the command line when it has this name
+	// In tests, h.binary is the test binary. That acts as the command line when it is started under this name.
+	cmd.Args[0] = "raftboard"
 	cmd.Dir = h.home
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RAFTBOARD_") }),
 		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m",

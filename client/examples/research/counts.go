@@ -16,14 +16,14 @@ import (
 type count struct {
 	what      string
 	got, want int
-	orMore    bool
+	orMore    bool // a count above want is right too
 }
 
 // evidence is what the board says once the run is over.
 type evidence struct {
 	feed     []*boardpb.Event
 	verdicts map[string][]verdict // by the ref of the finding
-	cites    []string             // of the repaired summary
+	cites    []string             // the refs that the repaired summary cites
 }
 
 func (r *run) judge(ctx context.Context) (harness.Verdict, error) {
@@ -91,7 +91,7 @@ func (r *run) counts(e *evidence) []count {
 	}
 }
 
-// refs lists the records of the events of one kind under a prefix.
+// refs returns KEY@VERSION for each event of one kind whose key has the prefix.
 func (e *evidence) refs(kind boardpb.Kind, prefix string) (refs []string) {
 	for _, event := range e.feed {
 		if event.GetKind() == kind && strings.HasPrefix(event.Key, prefix) {
@@ -105,7 +105,7 @@ func (e *evidence) refs(kind boardpb.Kind, prefix string) (refs []string) {
 func (e *evidence) judgedOnce(refs []string) (confirmed, refuted int) {
 	for _, ref := range refs {
 		switch verdicts := e.verdicts[strings.TrimPrefix(ref, "kv:")]; {
-		case len(verdicts) != 1:
+		case len(verdicts) != 1: // the finding counts as neither confirmed nor refuted
 		case verdicts[0].Objection == "":
 			confirmed++
 		default:

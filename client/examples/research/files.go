@@ -19,14 +19,14 @@ const (
 	maxFileBytes = 4 << 20
 )
 
-const maxNameBytes = 400 // so that it fits into a source and a reason
+const maxNameBytes = 400 // a file's name must fit into the source of a finding, and into the reason for invalidating one
 
 // survey returns the passages of all files that are not hidden, in a fixed order, and says what it left out.
 func survey(files fs.FS) (found []passage, skipped []error) {
 	_ = fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error { // errors go to skipped
 		var lines []string
 		switch {
-		case err != nil:
+		case err != nil: // it is added to skipped below
 		case name != "." && strings.HasPrefix(d.Name(), "."):
 			if d.IsDir() {
 				return fs.SkipDir

@@ -1,9 +1,10 @@
 // Command research lets scouts, a verifier and a writer work on a directory of text files through one board.
 //
-// A trigger posts an item for each finding, and the verifier checks it against its file. The writer cites what
-// it finds by search, including a rumour. Invalidating that over MCP flags the summary, and a second trigger
-// has it repaired. The leader and the verifier are killed on the way.
-// members.go is all that the agents are, and counts.go judges the run by the board.
+// Each scout appends quotes from the files as findings, and a gossip adds a made-up quote, the rumour. A trigger posts an item
+// for each finding, and the verifier checks the finding against its file. The writer searches the findings, and cites the best
+// hits in a summary. The rumour is among them. A reviewer then invalidates the rumour over MCP, which flags the summary.
+// A second trigger posts an item to repair the summary. The leader and the verifier are killed on the way.
+// members.go has the whole code of the agents, and counts.go judges the run by what the board has recorded.
 package main
 
 import (
@@ -118,7 +119,7 @@ func (r *run) review(ctx context.Context) error {
 	return errors.Join(r.noteFlags(ctx), r.h.Run(ctx, "trace", summaryKey))
 }
 
-// repair starts the editor only now, or it could mend the summary before the host has seen the flag.
+// repair starts the editor. If the editor ran earlier, it could mend the summary before the host has seen the flag.
 func (r *run) repair(ctx context.Context) error {
 	fmt.Println("\n# The invalidation has posted an item, for which the editor writes the summary again.")
 	if err := r.h.Start("editor", "repair", r.query); err != nil {

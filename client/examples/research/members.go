@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	citations   = 5 // of a summary, at most
+	citations   = 5 // the most findings that a summary cites
 	maxAttempts = 5
 )
 
@@ -54,9 +54,10 @@ func member(ctx context.Context, board *client.Board, args []string) error {
 	return fmt.Errorf("no member has the role %q", args[0])
 }
 
-// scout reports its share of the passages. The client applies each append once, even across an election.
+// scout reports the share of the passages that belongs to the scout with this number.
+// The client applies each append once, even across an election.
 func scout(ctx context.Context, board *client.Board, files fs.FS, number string) error {
-	passages, _ := survey(files) // the host says what is left out
+	passages, _ := survey(files) // the host surveys the same files, and prints which were skipped
 	n, err := strconv.Atoi(number)
 	for ; err == nil && n < len(passages); n += scouts {
 		err = report(ctx, board, passages[n])
@@ -74,6 +75,7 @@ func report(ctx context.Context, board *client.Board, p passage) error {
 
 // verify looks for a finding's quote at the file and line that it gives as its source.
 func verify(ctx context.Context, files fs.FS, lease *client.Lease) (done client.Done, err error) {
+	// The trigger has put the finding that caused this item into the item's input.
 	var cause struct{ Ref, Value, Source string }
 	input, err := lease.Input(ctx)
 	if err == nil {
@@ -90,8 +92,8 @@ func verify(ctx context.Context, files fs.FS, lease *client.Lease) (done client.
 	return done, err
 }
 
-// write replaces the summary by the best valid findings. It reads the version before it searches, so that an
-// older search never overwrites a newer one.
+// write replaces the summary by the best valid findings. It reads the summary's version before it searches, and writes only if
+// that version is still current. So the result of an older search never overwrites that of a newer one.
 func write(ctx context.Context, board *client.Board, query string) error {
 	old, _, err := board.Get(ctx, summaryKey, client.ReadOptions{})
 	if err != nil && !errors.Is(err, client.ErrNotFound) {

@@ -21,6 +21,7 @@ type passage struct{ quote, source string }
 // passagesOf quotes the first paragraphs of a file, without Markdown's headings and code.
 func passagesOf(name string, lines []string) (found []passage) {
 	inCode := false
+	// Each round takes one paragraph, lines[start:end]. The line at end is blank, a heading or a code fence, unless the file is over.
 	for start, end := 0, 0; start < len(lines) && len(found) < passagesPerFile; start = end + 1 {
 		for end = start; end < len(lines) && !endsParagraph(lines[end]); {
 			end++
@@ -72,7 +73,8 @@ func check(files fs.FS, p passage) error {
 	return nil
 }
 
-// commonestWord gives any directory a topic. Short words count for little, so that "the" does not win.
+// commonestWord returns the most frequent word of the passages, which serves as the topic of the research.
+// Short words count for little, so that "the" does not win.
 func commonestWord(passages []passage) (best string) {
 	weights := map[string]int{}
 	for _, p := range passages {

@@ -12,7 +12,7 @@ import (
 	"raftboard/client/examples/harness"
 )
 
-// invalidateOverMCP starts the bridge and calls its tool, as the host of a model would.
+// invalidateOverMCP starts the MCP bridge, `raftboard mcp`, and calls its tool bb_steer as an application with a model would.
 func invalidateOverMCP(ctx context.Context, h *harness.Host, ref, why string) error {
 	arguments, err := json.Marshal(map[string]any{"action": "invalidate", "keys": []string{ref}, "note": why})
 	if err != nil {

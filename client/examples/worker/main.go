@@ -1,4 +1,4 @@
-// Command worker measures the file that each item of claims/* names, until it is told to stop.
+// Command worker takes items from claims/* until it is told to stop. Each item gives a file's path, and gets its size as the result.
 package main
 
 import (
@@ -34,7 +34,7 @@ func run() error {
 	}
 	defer func() { _ = c.Close() }()
 
-	// After either signal, Work finishes its item and closes its loop.
+	// After either signal, Work finishes its current item and closes its session on the board.
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	return c.Board(os.Getenv("RAFTBOARD_BOARD")).Work(ctx, client.WorkOptions{

@@ -19,7 +19,7 @@ from ._tls import PinnedTLS, ProfileTLS, TLSFiles, read_certificates
 
 @dataclass(frozen=True, kw_only=True)
 class Given:
-    """What the arguments and variables say. None means that they say nothing."""
+    """What the arguments and environment variables say. None means that they say nothing."""
 
     urls: list[SplitResult] | None
     endpoints: list[str]  # The gRPC addresses of RAFTBOARD_ENDPOINTS, if no URL is given.
@@ -29,7 +29,8 @@ class Given:
     cert: str
     key_file: str
     server_name: str
-    # These repeat the files above if a variable named them, which a caller may not know of.
+    # These repeat `cacert` and `token_file` if the path came from a variable, and are empty otherwise.
+    # The caller may not know that such a variable is set.
     inherited_cacert: str
     inherited_token_file: str
     source: str  # The argument or variable that gave the credential.
@@ -48,6 +49,7 @@ def read_given(
     key_file: File | None,
     server_name: str | None,
 ) -> Given:
+    # `setting(argument, NAME)` returns the argument, or the variable RAFTBOARD_NAME if the argument is None.
     inherited_cacert, inherited_token_file = setting(None, "CACERT") if cacert is None else "", ""
     source = _credential_source(token, token_file, cert)
     if token is None and token_file is None:
@@ -69,6 +71,7 @@ def read_given(
         endpoints=setting(None, "ENDPOINTS").replace(",", " ").split() if url is None else [],
         token=token,
         token_file=path,
+        # An empty argument stays "", which chooses the system's authorities. An empty variable becomes None.
         cacert=setting(cacert, "CACERT") or (None if cacert is None else ""),
         cert=setting(cert, "CERT"),
         key_file=setting(key_file, "KEY_FILE"),
@@ -82,6 +85,7 @@ def read_given(
 def _credential_source(token: str | None, token_file: File | None, cert: File | None) -> str:
     if token or token_file:
         return "the argument token" if token else "the argument token_file"
+    # The variables count only if neither argument was given, not even as an empty text.
     for variable in ("TOKEN_FILE", "TOKEN") if token is None and token_file is None else ():
         if setting(None, variable):
             return f"RAFTBOARD_{variable}"
@@ -95,12 +99,14 @@ def find_access(given: Given, profile: str | None, login: str | None) -> Access:
 def _choose_access(given: Given, profile: str | None, login: str | None) -> Access:
     if profile and profile != NO_PROFILE and login:
         raise ValueError("give either a profile or a login string, not both")
+    # If the arguments choose neither, RAFTBOARD_PROFILE wins over RAFTBOARD_LOGIN.
     if profile is None and login is None:
         profile = setting(None, "PROFILE").strip() or None
         if profile is None and (login := setting(None, "LOGIN")):
             _warn_of_other_cluster(parse_login(login))
     if login:
         parsed = parse_login(login)
+        # A login string pins its cluster's authority by a hash. RAFTBOARD_CACERT must not name only other authorities.
         if (inherited := _authorities(given.inherited_cacert)) and not _has_pin(inherited, parsed):
             raise _overruled("the login string")
         saved = _saved_from(parsed) if profile is None else None
@@ -131,24 +137,31 @@ def _has_pin(authorities: frozenset[bytes], login: Login) -> bool:
 
 
 def _warn_of_other_cluster(login: Login) -> None:
-    with suppress(ValueError):  # The string works without a profile.
+    with suppress(ValueError):  # The login string works even if no profile can be read.
         saved = read_profile(current_name())
         if saved.token != login.token and not _has_pin(saved.authorities, login):
             log.warning("RAFTBOARD_LOGIN wins over the current profile %r, which is another cluster's", saved.name)
 
 
 def _saved_from(login: Login) -> Profile | None:
-    """Return the current profile if `raftboard login` made it from this string, since it knows the nodes' real URLs."""
-    with suppress(ValueError):  # The string works without a profile.
+    """Return the current profile if `raftboard login` made it from this login string.
+
+    The profile is then the better source, because it has the nodes' real URLs.
+    """
+    with suppress(ValueError):  # The login string works even if no profile can be read.
         if (name := current_name()) and (saved := read_profile(name)).token == login.token and saved.urls:
             return saved
     return None
 
 
 def _with_current_profile(given: Given) -> Access:
-    """Use the current profile, unless the settings are meant for another cluster: the caller never asked for it."""
+    """Use the current profile, unless the arguments and variables seem to be meant for another cluster.
+
+    The caller has not asked for this profile, so such a mismatch is no error.
+    """
     urls = given.urls or []
     complete = urls and given.cacert is not None and given.has_credential
+    # The profile is left out if the settings need nothing from it, if a URL has no TLS, or if there is no profile.
     if complete or any(url.scheme == "http" for url in urls) or (name := current_name()) in ("", NO_PROFILE):
         return _alone(given)
     if given.server_name and given.has_credential:  # As for a proxy with a public certificate.
@@ -173,7 +186,7 @@ def _is_other_local_node(url: SplitResult, addresses_of_profile: set[str]) -> bo
 
 def _has_other_authority(given: Given, saved: Profile) -> bool:
     if not given.cacert:
-        return given.cacert is not None  # An empty one stands for the authorities of the system.
+        return given.cacert is not None  # An empty cacert stands for the authorities of the system.
     authorities = _authorities(given.cacert)
     return not authorities or not authorities <= saved.authorities
 
@@ -243,7 +256,7 @@ def _with_login(given: Given, login: Login) -> Access:
 
 
 def _with_own_authority(given: Given, urls: list[SplitResult], origin: str) -> Access:
-    """The caller has named another authority, whose servers must not get the saved token."""
+    """Use the certificate authority that the caller has named. Its servers must not get the token of `origin`."""
     if not given.has_credential:
         raise ValueError(
             f"the token of {origin} goes only to servers that its own authority vouches for: "

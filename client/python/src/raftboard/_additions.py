@@ -1,6 +1,7 @@
 """Sends the amounts of `lease.add` to the board one by one, and lets the board sum them up.
 
-A lease that came from another process needs this, because its new holder cannot know the attempt's totals.
+A lease that came from another process needs this. Other reports carry the attempt's totals, but the new holder does
+not know what the earlier one has added.
 """
 
 import asyncio
@@ -19,7 +20,7 @@ from ._totals import Totals
 
 
 class BoardAdditions:
-    """Any thread may call `add`. The coroutines run on the engine."""
+    """Any thread may call `add`. The coroutines run on the engine, which is the client's background thread."""
 
     def __init__(self, session: Session, grant: Object) -> None:
         self._session, self._grant = session, grant
@@ -36,7 +37,7 @@ class BoardAdditions:
                 self._last_delivery = self._session.clean_up(self._deliver())
 
     async def flush(self) -> None:
-        """Wait for what has been added so far, so that the board keeps no result without its cost."""
+        """Wait until the amounts so far have reached the board, so that it never has a result without its cost."""
         if delivery := self._last_delivery:
             await linger(delivery, self._session.config.timeout)
             if not delivery.done():
@@ -50,7 +51,8 @@ class BoardAdditions:
             try:
                 with _features.ADDED_COUNTS.required():
                     await self._send(amounts)
-            except Error as error:  # Failing the job would only make it pay again.
+            # The job does not fail for this, because its next attempt would only pay the same costs again.
+            except Error as error:
                 log.warning("the sums of %s lack %s, which the board refused: %s", self._grant["key"], amounts, error)
 
     async def _send(self, amounts: Mapping[str, float]) -> None:

@@ -28,8 +28,11 @@ class AgentCalls(SearchCalls):
     ) -> str:
         """Return what others wrote, as quoted text that fits within `limit_tokens`.
 
-        With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
-        With a `lease`, in a worker's job and under `raftboard work`, the other jobs of your name count as others.
+        The keys in `pin` come first. With `about`, they are followed by what matches those words, the best first, and
+        patterns are optional.
+
+        A view hides your own writes. If the caller is a job, it hides only that job's writes, and shows those of other
+        jobs with your name. That holds if you pass a `lease`, in a worker's job, and under `raftboard work`.
         """
 
         async def read(whose: Object) -> str:
@@ -90,8 +93,8 @@ class AgentCalls(SearchCalls):
     async def memory(self, command: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
         """Run a memory command on the shared files: view, create, str_replace, insert, delete or rename.
 
-        The text is for the model, and also tells it of a refusal that it can mend. Claude's
-        memory tool starts its paths with /memories, so that stands for /shared_memory. `call_tool` explains `lease`.
+        The returned text is for the model, and may tell it of a refusal that it can mend. Claude's memory tool starts
+        its paths with /memories, so that prefix stands for /shared_memory. `call_tool` explains `lease`.
         """
         command = dict(command)
         for name in ("path", "old_path", "new_path"):
@@ -133,8 +136,8 @@ class AgentCalls(SearchCalls):
     async def call_tool(self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does.
 
-        With the `lease` of a worker's running job, the call is that job's own, as it is by default in any
-        job. Pass it in a thread that the job starts.
+        By default, a call from a worker's job is made as that job's own agent. A thread that the job starts does not
+        know its job, so pass the job's `lease` there.
         """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")

@@ -34,8 +34,8 @@ class Report:
 
     attempt_log: "AttemptLog"
     json: Object
-    end: int  # The offset behind its output.
-    changes: int
+    end: int  # The offset in the attempt's output at which this report's part ends.
+    changes: int  # The log's count of changes when the report was made.
     totals: Totals
 
 
@@ -54,25 +54,25 @@ class AttemptLog:
 
     def __init__(self, session: Sender, grant: Object) -> None:
         self._session, self._grant = session, grant
-        self.to_stderr = False  # The worker that started this process keeps the log.
+        self.to_stderr = False  # Write to stderr instead, because the worker that started this process keeps the log.
         self.keeps_output = False  # This machine has output of the job that could not be stored.
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
         self._tail = bytearray()  # The end of the output. Older bytes are dropped, even if they were never sent.
-        # The rows that a progress bar may still redraw, the bytes of such rows that are in the log, and whether a timer
-        # will add them again.
+        # `_rows` holds the rows that a progress bar may still redraw. A timer adds their present state to the log from
+        # time to time. `_rows_shown` counts the bytes that were added so, and `_rows_due` says that the timer runs.
         self._rows, self._rows_shown, self._rows_due = Rows(), 0, False
         self._unsettled = ""  # Text that is held back, because it may be the start of a secret.
-        self._printed = self._sent = 0  # Offsets in the output.
+        self._printed = self._sent = 0  # How many bytes of output were written, and how many of them are sent.
         self._printed_at = 0.0
         self._progress: str | None = None
         self._totals = self._totals_sent = Totals()
         self._count_refused = False
         self._counts_file: CountsFile | None = None
-        self._changes = self._changes_sent = 0  # These count the changes to all but the output.
+        self._changes = self._changes_sent = 0  # These count the changes to the progress and the counts.
         self._last = self._last_sent = False  # Whether the log is complete, and whether the board knows that.
-        self._cause: BaseException | None = None
-        self._pending_cause = ""  # It goes into the progress if the board turns out to keep no output.
+        self._cause: BaseException | None = None  # The exception that was logged last.
+        self._pending_cause = ""  # An exception's text. It goes into the progress if the board keeps no output.
         self._log_owner: AttemptLog | None = None  # In a batch, one item has the log and the progress of all.
         # The other items of the batch. Once this log has content, their reports point to it.
         self._unannounced_sharers: Sequence[AttemptLog] = ()
@@ -89,9 +89,9 @@ class AttemptLog:
         return masked(text, (*self._secrets, self._session.token)).encode(errors="replace")
 
     def line(self, text: str) -> str:
-        """Make a text fit for a progress or a reason.
+        """Mask and shorten a text, so that it can serve as a progress text or as the reason of a failure.
 
-        Masking comes before cutting, or the start of a secret would stay.
+        Masking comes first, because the start of a secret that was cut in two would not be recognized.
         """
         data, rows = self._masked(text.replace("\0", "")), Rows()
         if len(data) > MAX_LINE_BYTES:
@@ -114,6 +114,7 @@ class AttemptLog:
                     loop.call_soon_threadsafe(lambda: loop.call_later(pause, self.show_rows))
             self._announce()
 
+    # Returns the number of bytes added. With `last`, no more text follows, so nothing is held back.
     def _add(self, text: str, last: bool = False) -> int:
         if not (text := self._unsettled + text):
             return 0
@@ -134,7 +135,8 @@ class AttemptLog:
     @contextmanager
     def capturing(self, enabled: bool) -> Iterator[None]:
         def write(text: str) -> None:
-            if self.closed_at == math.inf:  # A task that the job has started may go on to serve others.
+            # A task that the job has started may outlive the attempt. What it prints then is not this attempt's output.
+            if self.closed_at == math.inf:
                 self.write(text)
 
         try:
@@ -154,7 +156,10 @@ class AttemptLog:
             self.write(prefix + job_traceback(cause))
 
     def remember_cause(self, cause: BaseException) -> None:
-        """Put a cause in front of the progress, which every board stores, if it turns out that there is no log."""
+        """Remember why the attempt ends. If no log is kept, `settle_cause` puts that in front of the progress text.
+
+        Every board stores the progress, even if it keeps no output.
+        """
         causes = (describe(one) for one in (cause, cause.__cause__) if one is not None)
         text = self.line("; ".join(causes))
         with self._lock:
@@ -194,7 +199,10 @@ class AttemptLog:
 
     @contextmanager
     def noting_refusal(self) -> Iterator[None]:
-        """Remember that the block has refused a count. In a batch, that may have been the cost of all items."""
+        """Remember if the `with` block raises because a count is invalid.
+
+        In a batch that applies to all items, because the count may have been the cost of them all.
+        """
         try:
             yield
         except (TypeError, ValueError):
@@ -217,7 +225,10 @@ class AttemptLog:
         return None if (totals := self.totals()) == self._totals_sent else totals
 
     def resend_if_newer_than(self, totals: Totals) -> None:
-        """A step that has carried these totals may have put them back over those of a later report."""
+        """Report the totals again if they have changed since `totals`.
+
+        The request that stored a step has carried `totals`, and may have overwritten those of a later report.
+        """
         with self._lock:
             self._changes += totals != self._totals
         self._announce()
@@ -260,7 +271,7 @@ class AttemptLog:
 
     @property
     def _has_content(self) -> bool:
-        """Counts matter too: once the owner of a batch's log has reported, a budget charges its items no estimate."""
+        """Counts are content too. Once a batch's log has reported any, a budget charges no estimate for its items."""
         return bool(self._tail or self._progress or self._totals.values)
 
     def _announce(self) -> None:
@@ -298,7 +309,9 @@ class AttemptLog:
     def report(self, room: int, *, with_data: bool, with_rising: bool, ending: bool = False) -> Report:
         """Make a report of the unsent output that fits into `room`.
 
-        The oldest goes first, since the board cannot fill a gap later.
+        The oldest output goes first, since the board cannot fill a gap later. Without `with_data`, the report only
+        says how much was printed. `with_rising` adds which counts can only rise. `ending` says that the report goes
+        with the request that ends the lease.
         """
         with self._lock:
             totals = self.totals()
@@ -326,7 +339,7 @@ class AttemptLog:
 
 
 class _JobLogger(logging.Logger):
-    """It is not registered with `logging`, which would keep one logger for each attempt for ever."""
+    """The logger of one attempt. It is not registered with `logging`, which would keep each such logger for ever."""
 
     def __init__(self, attempt_log: AttemptLog) -> None:
         parent = logging.getLogger("raftboard.job")
@@ -340,7 +353,7 @@ class _JobLogger(logging.Logger):
             super().handle(record)
 
     def isEnabledFor(self, level: int) -> bool:
-        """The inherited method has a cache, which `setLevel` clears only for known loggers."""
+        """Avoid the cache of the inherited method, which `setLevel` clears only for registered loggers."""
         return not self.disabled and level > self.manager.disable and level >= self.getEffectiveLevel()
 
 

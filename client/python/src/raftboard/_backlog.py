@@ -22,7 +22,8 @@ REFERENCE_BYTES = 192  # What an attachment takes in a request, apart from its n
 class Item:
     """A piece of work. Priority 0 is claimed first and 9 last. `needs` names items that must be done before.
 
-    `after` has keys and patterns of items that must have ended before, in any way. Only `assignee` can claim it.
+    `after` has the keys and patterns of items that must have ended first, in any way. If the item has an `assignee`,
+    nobody else can claim it.
     `attach` has paths of files and directories, or what `upload` has returned.
     """
 
@@ -52,7 +53,9 @@ def key_list(name: str, keys: Sequence[str]) -> list[str]:
 
 
 class _WithKeys:
-    __slots__ = ("_keys",)  # For `wait_for`. Programs print `vars(posted)`, which should have only the counts.
+    # `wait_for` needs the keys of the posted items. They are kept in a slot so that `vars(posted)`, which programs
+    # print, has only the counts.
+    __slots__ = ("_keys",)
     _keys: list[str]
 
 
@@ -60,7 +63,8 @@ class _WithKeys:
 class Posted(Observed, _WithKeys):
     """What `post_all` did. `different` counts the existing items that have another value on the board.
 
-    `restored` counts the existing items that had lost their input below feature level 3, and got it back.
+    `restored` counts the existing items that got their input back. A cluster below feature level 3 could lose the
+    input of an item.
     """
 
     posted: int = 0
@@ -100,7 +104,7 @@ class Backlog:
 
 
 def prepare(items: Iterable[Item]) -> Backlog:
-    """Make the bodies of the requests. The list's hash lets the board resume an interrupted run."""
+    """Make the bodies of the requests. Each has a hash of the whole list, so the board can resume after a break."""
     items = list(_ordered(items))
     rows = [item_json(item) for item in items]
     files = {item.key: found for item in items if item.attach and (found := find(item.attach))}
@@ -149,6 +153,7 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
         """Return the keys and patterns that must come before a key, or for a pattern the keys that match it."""
         if name in listed:
             return iter([*listed[name].needs, *listed[name].after])
+        # An item that itself comes after this pattern is left out, because it does not wait for itself.
         awaited = (key for key in finder.matches(name) if name not in listed[key].after)
         return iter(sorted(awaited, key=places.__getitem__))
 

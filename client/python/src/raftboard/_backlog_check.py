@@ -17,7 +17,7 @@ from ._patterns import compile_pattern, may_overlap
 from ._records import Object
 from ._request import get
 
-# What the board counts beside the texts, as in fsm/state/limits.go.
+# The bytes that the board charges for an item on top of its texts, as in fsm/state/limits.go.
 ENTRY_BYTES = 128
 LEASE_BYTES = 256
 NEED_BYTES = 64
@@ -46,8 +46,8 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
 async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) -> list[Object]:
     """Return the namespaces that the posts themselves will declare.
 
-    Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of an undeclared
-    key, so a read shows whether it will.
+    On a node that runs with `dev --any-key`, a post declares a namespace for its key's first segment if that has none.
+    Only such a node accepts a read of an undeclared key. So one read shows whether the post will declare a namespace.
     """
     folders = {f"{key.partition('/')[0]}/**": key for key in backlog.value_bytes if "/" in key}
     coming = []
@@ -105,7 +105,8 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     room = room | board.get("disk_room", {})
     if all(need <= COMFORTABLE * left for _, need, left in _demands(sizes, room)):
         return
-    # Items that exist need no room, and a full board drops old versions. Only the current ones are sure to stay.
+    # The list may not fit, so look more closely. Items that exist already need no room. Also, a full board makes room
+    # by dropping old versions. `stays` adds up the bytes of the current versions, which it cannot drop.
     stays = 0
     leased = [
         compile_pattern(namespace["pattern"]) for namespace in board["namespaces"] if namespace["mode"] == "leased"
@@ -115,7 +116,8 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
             stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
             stays += LEASE_BYTES * any(pattern.fullmatch(row["key"]) for pattern in leased)
             sizes.pop(row["key"], None)
-    except Forbidden:  # Any of the items may exist, so the list is compared with an empty board.
+    # The caller may not list the keys, so any of the items may exist already. Compare the list with an empty board.
+    except Forbidden:
         room = {"board_bytes": room["board_bytes"]}
     if not (shortage := _shortage(sizes, room, max(0, board["bytes"] - stays))):
         return _warn_if_tight(sizes, room)
@@ -155,7 +157,7 @@ def _unsent(backlog: Backlog, board: Object) -> list[Object]:
 
 
 async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIterator[Object]:
-    """List the whole board, or with a token for some keys only, the namespaces of the items."""
+    """List the keys of the whole board. If the token may not read them all, list only the namespaces of the items."""
     patterns = ["**"]
     try:
         await client._send(get("keys", pattern="**", limit=1))
@@ -180,7 +182,8 @@ def _demands(sizes: dict[str, _Size], room: Object) -> list[tuple[str, int, int]
     if "disk_bytes" in room:
         large, reference = room["large_value_bytes"], room["reference_bytes"]
         on_disk = [size.value - reference if size.value > large else 0 for size in sizes.values()]
-        # A large value needs its room in memory while it is posted, which matters at the end of the list.
+        # A large value is kept on disk, but it needs memory while it is posted. Memory is fullest at the end of the
+        # list, so the last value counts in full.
         memory = need - sum(on_disk[:-1]) + len(sizes) * room["item_bytes"]
         demands += [("disk_budget", need, room["disk_bytes"]), ("memory_budget", memory, room["memory_bytes"])]
     elif "budget_bytes" in room:

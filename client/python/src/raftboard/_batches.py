@@ -54,7 +54,8 @@ class BatchCalls(QueueCalls):
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            answer = {"outcome": "ok"} if leases else claim.answer  # An older node fills a batch until it refuses.
+            # An older node grants one item per request, so the last answer may be a refusal that follows grants.
+            answer = {"outcome": "ok"} if leases else claim.answer
             with checked_grant(answer, self._raises), writes_under(claim.holds):
                 yield leases or NoLeases(answer)
 
@@ -62,10 +63,10 @@ class BatchCalls(QueueCalls):
         """Complete each lease with the result at its position, in one commit, and return an answer for each.
 
         An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
-        StopWork gives it back; the last two use no attempt. An item that the board refuses leaves the others
-        standing. Its refusal is raised, with all answers in `json["results"]`. A result that is not JSON raises
-        TypeError or ValueError, after the others have been sent. So does the error of an `output_dir` that
-        cannot be stored.
+        StopWork gives it back; the last two use no attempt. If the board refuses one item, the others still count.
+        That refusal is raised, with all answers in `json["results"]`. A result that is not JSON raises TypeError or
+        ValueError, after the others have been sent. If an `output_dir` cannot be stored, its error is raised at that
+        point too.
         """
         outcomes = one_for_each(results, len(leases))
         outcomes = await outcomes_after_steps([lease._held for lease in leases], outcomes, self._run)
@@ -83,7 +84,9 @@ class BatchCalls(QueueCalls):
                     if isinstance(outcome, BaseException)
                     else await store_outputs(lease._held, self._run, {"result": outcome})
                 )
-            except LeaseLost as loss:  # The board may still count the lease, and must not take a result without files.
+            # No result is sent for this item. The board may still consider the lease valid, and would then store the
+            # result without its files.
+            except LeaseLost as loss:
                 lost[len(endings) + len(lost)] = {"key": lease.key, **loss.json}
                 lease._held.reported = True
                 continue
@@ -138,11 +141,11 @@ class BatchCalls(QueueCalls):
 
         The worker does not wait for a batch to fill, and a batch also ends once its inputs exceed 1 MiB.
 
-        An exception in place of a result concerns that item alone, as in `finish_batch`. One that the function
-        raises concerns them all. From its second attempt on an item runs alone, so one that always makes the
-        function raise gets no others parked. That needs a limit of at least two attempts. So raise RetryAfter
-        when the model is down, which keeps the items in batches. A raised Permanent parks only an item that
-        ran alone, so return it in place of that item's result.
+        An exception in place of a result concerns that item alone, as in `finish_batch`. An exception that the
+        function raises concerns all items. From its second attempt on, an item runs alone. So an item that always
+        makes the function raise gets no other item parked, provided that items have at least two attempts.
+        If the model is down, raise RetryAfter: that uses no attempt, so the items stay in batches. A raised Permanent
+        parks only an item that ran alone, so return it in place of that item's result instead.
 
         The job is stopped after `time_limit` seconds, or once all its items are cancelled.
         """

@@ -21,7 +21,7 @@ from ._session import MAX_BODY_BYTES, Session
 MAX_BATCH = 256
 FINISH = "claims/finish"
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
-RENEWALS_MEET_IN = 0.01  # For so many seconds, a heartbeat waits for others to share its request.
+RENEWALS_MEET_IN = 0.01  # A heartbeat waits for so many seconds, so that other heartbeats can share its request.
 
 
 def check_size(name: str, size: int) -> None:
@@ -31,7 +31,10 @@ def check_size(name: str, size: int) -> None:
 
 @dataclass(frozen=True)
 class Ending:
-    """How one item of a batch ends. `request` would end its lease alone, and `how` names its count in WorkSummary."""
+    """How one item of a batch ends.
+
+    `request` would end the item's lease if it were sent on its own. `how` is the field of WorkSummary that counts it.
+    """
 
     hold: Hold
     request: Request
@@ -184,7 +187,7 @@ class BatchClaim(Claim):
         super().__init__(session, count=count, **body)
         self._count = count
         self._old_node = False  # The node grants only one item for each request.
-        self._granted_to: str | None = None  # The loop of the last grant.
+        self._granted_to: str | None = None  # The loop (a session on the board) that got the last grant.
         self._endings: Sequence[Ending] = ()
 
     async def acquire(self, wait: float = 0) -> None:
@@ -194,7 +197,7 @@ class BatchClaim(Claim):
     async def again(self) -> None:
         """Claim the next batch once `holds` is empty.
 
-        It reuses the loop, since a board allows only so many of those.
+        The claim is made in the same loop as before, since a board allows only a limited number of loops.
         """
         try:
             await self._add(post(self.route, **self.body, loop=self._granted_to))
@@ -222,7 +225,7 @@ class BatchClaim(Claim):
 
     async def _send_shielded(self, request: Request) -> None:
         self._asking = asyncio.create_task(self._send(request))
-        await asyncio.shield(self._asking)  # `close` needs the answer.
+        await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
 
     async def _request(self, request: Request) -> None:
         sent = now()
@@ -257,8 +260,11 @@ class BatchClaim(Claim):
 
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
+        # `given_up` means that the job was told to stop, while the lease is still valid on the board.
+        # `reported` means that the caller has already heard that the lease is lost.
         living = (hold for hold in self.holds if hold.given_up or not hold.loss())
         left = [hold for hold in living if not (hold.ended or hold.reported)]
         for part in in_parts([Ending(hold, self._release(hold, cause), "given_back") for hold in left]):
             await send_endings(self.session, part, finish_request(part))
-        await super()._give_back(cause)  # It ends what the board has refused, and reports lost leases.
+        # The base class ends the leases that are still open, one by one, and reports those that were lost.
+        await super()._give_back(cause)

@@ -89,8 +89,9 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
 def next_call(holds: Sequence[Hold]) -> list[Hold]:
     """Choose the items for the next call of the function: all that are on their first attempt, or else a single one.
 
-    A retried item runs alone, because it may be the one that makes the function fail. Below feature level 3 a claim can
-    end with a retried item. That item then waits here, because giving it back would send it to the end of the queue.
+    A retried item runs alone, because it may be the one that makes the function fail. Below feature level 3, the board
+    may add a retried item to a batch of new ones. The worker keeps that item for a later call, because giving it back
+    would send it to the end of the queue.
     """
     living = [hold for hold in holds if not hold.loss()]
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
@@ -122,7 +123,10 @@ class BatchWorker(BaseWorker[BatchClaim]):
         return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
     async def _acquire(self, claim: Claim) -> None:
-        """Let the slot that already waits fill its batch first. Under a running limit, each would get only a part."""
+        """Claim a batch, but first let a slot that already waits for items fill its own.
+
+        If the queue limits how many items may run, the two slots would otherwise each get only a part of a batch.
+        """
         async with self._idle_wait:
             pass
         await super()._acquire(claim)
@@ -135,21 +139,26 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     async with self._storing_failed(holds):
                         await self._attempt(claim, ready)
             claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
-            # Items that were claimed along with the results would use up their time while a result waits for room.
+            # The next batch is claimed in a request of its own, and not together with the results. A result may have to
+            # wait for room on the board, and the new items would use up their time limit meanwhile.
             if not claim.holds and self._claims_with_completion(claim) and not self._idle_wait.locked():
                 await self.client._run(claim.again())
 
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
-        """End the attempts whose output was kept or whose files do not come, and return the others."""
+        """Download the items' files, and return the leases for which the job must run.
+
+        The other attempts end here: their files did not arrive, or this machine has kept an earlier attempt's output.
+        """
         failed: dict[AsyncLease, Exception] = {}
         late_at = now() + (leases[0]._held.limit_at - now()) / 10  # A tenth of the time limit.
+        # For the next call, the items share one allowance of time to wait for the store, so the batch waits only once.
         claimed, patience = len(leases), leases[0]._held.workspace.patience()
         for lease in leases:
             lease._held.workspace.shared_patience = patience
         leases = [lease for lease in leases if not await self._end_without_job(lease)]
         for lease in leases:
             lease._held.workspace.shared_patience = None
-        outage = None  # The batch waits for a store only once.
+        outage = None  # Once the store is unavailable, the remaining downloads fail with that error without waiting.
         for lease in (lease for lease in leases if lease._may_have_files):
             try:
                 if outage:
@@ -161,7 +170,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
-        if (failed or len(leases) < claimed) and now() > late_at:  # The rest get their full time in a new batch.
+        # If the items that dropped out have taken too long, give the others back.
+        # Those then get their full time in a new batch.
+        if (failed or len(leases) < claimed) and now() > late_at:
             failed = dict.fromkeys(leases, RetryAfter(0, "the files of another item took the batch's time")) | failed
         if failed:
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
@@ -211,14 +222,15 @@ class BatchWorker(BaseWorker[BatchClaim]):
     async def _finish(self, claim: BatchClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
         """End as many items as possible in one request.
 
-        End the others, and those that the board refuses, one by one.
+        The remaining items, and those that the board refuses, are ended one by one. `shared` says that the function
+        has raised one error for the whole batch, so that no single item is to blame.
         """
         items = list(zip(leases, outcomes, strict=True))
         endings = []
         for lease, outcome in items:
             hold = lease._held
             if holds_up_files(outcome) or (hold.workspace.outputs and not isinstance(outcome, BaseException)):
-                continue  # Its files must not hold up the other results.
+                continue  # It is ended on its own below, so that its files do not hold up the other results.
             if hold.ended or hold.is_stopped:
                 continue
             if lease.lost and isinstance(outcome, BaseException):
@@ -235,6 +247,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 if isinstance(error, Unavailable) and self._stopping:
                     errors |= {ending.hold: error for ending in endings if not ending.hold.ended}
                     break  # Each further part would hold up the stop for a whole timeout.
+        # These leases have ended as the joint requests asked.
         together = {ending.hold for ending in endings if ending.hold.ended == ending.how}
         self._report([item for item in items if item[0]._held in together and item[0]._held.ended == "failed"], shared)
         rest = [item for item in items if item[0]._held not in together and item[0]._held not in errors]

@@ -1,6 +1,7 @@
 """The context manager that `claim` and `lock` return.
 
-It takes nothing until a `with` statement enters it, so it reports a program that tests its truth or never enters it.
+The manager claims nothing until a `with` statement enters it. So it is a mistake to test the manager's truth or never
+to enter it, and the manager reports both.
 """
 
 import warnings
@@ -73,5 +74,8 @@ def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlo
 
 
 def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
-    """Like `lock_block`, but it only warns, because older programs may write `if block:` to tell a block from None."""
+    """Like `lock_block`, but a test of the block's truth only warns.
+
+    Older programs may write `if block:` to tell a block from None.
+    """
     return _blocks(generator, generator.__name__, strict=False)

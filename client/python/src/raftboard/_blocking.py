@@ -73,7 +73,8 @@ class _Iterator(Generic[T]):
             raise StopIteration from None
 
 
-# Python's errors for len() and [0] quote this name. A __len__ that raised would break callers such as Pool.map.
+# The errors that Python raises for len(iterator) and iterator[0] quote the class's name, so the name holds the advice.
+# A __len__ that raised the advice itself would break callers such as Pool.map.
 _Iterator.__name__ = "iterator (pass it to list() first)"
 
 
@@ -154,9 +155,10 @@ def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
 class Board(Client):
     """A board. Threads may share one, and it keeps working in a forked child.
 
-    Make it with `raftboard.connect()`, which gives the strict board that the methods describe. One from this
-    constructor returns a false value instead of raising Refused, and runs the block of a claim or a lock even if
-    that was not granted. Its locks wait only if you pass `wait`, and `work` says how its workers differ.
+    Make it with `raftboard.connect()`. That gives a strict board, which is what the methods' documentation describes.
+    A board from this constructor is not strict. It returns a false value instead of raising Refused, and runs the
+    block of a claim or a lock even if that was not granted. Its locks wait only if you pass `wait`. The documentation
+    of `work` says how its workers differ.
     """
 
     @property

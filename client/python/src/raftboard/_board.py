@@ -47,7 +47,7 @@ class AsyncBoard(
 ):
     """A board for asyncio. Any number of tasks and event loops may share one.
 
-    Make it with `raftboard.connect_async()`. `Board` explains how one from this constructor differs.
+    Make it with `raftboard.connect_async()`. A board from this constructor is not strict, as `Board` explains.
     """
 
     _is_async = True
@@ -103,5 +103,6 @@ class AsyncBoard(
         answer = await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))
         is_problem = "outcome" in answer and isinstance(answer.get("status"), int)
         if is_problem and self._raises:
-            raise refused(answer, answer.get("hint", ""))  # The node's hint names routes, as this caller does.
+            # Keep the node's own hint. It speaks of HTTP routes, which suits a caller of this method.
+            raise refused(answer, answer.get("hint", ""))
         return answer

@@ -1,4 +1,4 @@
-"""Copies what a job prints to its own log, while other jobs print to the same streams."""
+"""Copies what a job prints into that job's log, even while other jobs print to the same stdout and stderr."""
 
 import sys
 import threading

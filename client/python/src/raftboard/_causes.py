@@ -22,8 +22,8 @@ from ._errors import Error
 MAX_RETRY_AFTER = 24 * 3600
 FILES_RETRY_AFTER = 30.0
 SUSPENDED_STATUS = 75  # EX_TEMPFAIL
-# The delay of an item whose files do not suit this disk. The board applies it only outside a worker, and below feature
-# level 6.
+# If this disk cannot hold an item's files, the item is given back with this delay. The board applies the delay only if
+# the claim did not come from a worker, or if the cluster is below feature level 6.
 OTHER_DISK_DELAY = 60.0
 
 
@@ -40,7 +40,10 @@ class Interrupted(BaseException):
 
 
 class Suspended(BaseException):
-    """The item `key` has been given back until its wait `name` is over. Let this pass, as `except Exception` does."""
+    """The item `key` has been given back until its wait `name` is over.
+
+    Do not catch this exception. `except Exception` does not catch it.
+    """
 
     def __init__(self, key: str, name: str) -> None:
         super().__init__(key, name)
@@ -99,7 +102,8 @@ class RetryAfter(Exception):
 class PauseWorker(RetryAfter):
     """Like RetryAfter, for trouble of this worker, such as a spent quota. Others can take the item at once.
 
-    No slot of this worker gets an item for that time, where 0 means a second. Without a worker, the item waits instead.
+    For that time, none of this worker's parallel slots gets an item. A time of 0 means one second.
+    If the lease does not belong to a worker, the item is delayed instead.
     """
 
 
@@ -109,7 +113,7 @@ class NoRoomOnDisk(RetryAfter):
 
 
 def lacks_store(cause: object) -> bool:
-    """Whether no node has been given a store. Unlike an outage, only a person ends that."""
+    """Whether the error says that no node has a store for files. Unlike an outage, that lasts until a person acts."""
     return isinstance(cause, Error) and cause.code == "store_unavailable" and cause.json.get("field") == "no_store"
 
 
@@ -123,6 +127,7 @@ def holds_up_files(cause: object) -> bool:
     if not isinstance(cause, Error):
         return isinstance(cause, NoRoomOnDisk)
     if cause.code == "limit_board_bytes":
+        # A full board counts only if it has refused an upload, because any other write of the job can meet it too.
         return cause._of_upload
     return cause.code in ("store_unavailable", "limit_attachments")
 
@@ -175,7 +180,10 @@ def _lines(output: str | bytes | None) -> list[str]:
 
 
 def postponement(cause: BaseException | None) -> float | None:
-    """The seconds that the work asks for, if it has raised nothing but RetryAfter or what holds up files."""
+    """Return the seconds by which this exception postpones the item, or None if it does not.
+
+    RetryAfter postpones it, and so does trouble with files. A group does so only if all of its exceptions do.
+    """
     if holds_up_files(cause):
         return FILES_RETRY_AFTER
     if disk_limit_of(cause):

@@ -1,4 +1,6 @@
-"""Gets leases and gives them back. This runs on the engine, where a caller's cancellation cannot cut it short.
+"""Gets leases and gives them back.
+
+This runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
 
 The board keeps leases and waits in a *loop*, which is one client's session on the board. Closing a loop ends all that
 is in it. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
@@ -24,9 +26,10 @@ from ._request import Request, get, post
 from ._session import Session
 from ._step_ending import ending_steps
 
-MAX_WAIT = 600.0  # Of one request.
+MAX_WAIT = 600.0  # The longest wait in one request.
 CLEANUP_TIME = 60.0
-# The longest pause of a worker that was passed over. The reason may go away sooner than the board expects.
+# The board may pass a worker over, which means that it grants it no item for a while. The worker asks again after at
+# most so many seconds, because the reason may go away sooner than the board expects.
 MAX_PASSED_OVER_PAUSE = 2.0
 
 # A claim stops waiting when its answer has one of these pairs of `outcome` and `field`.
@@ -60,9 +63,9 @@ class Claim:
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
         self.slot: Slot | None = None  # Of the worker that claims.
-        self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
-        self.was_agent = False  # A job has acted in the slot's loop, so no other job may get that.
-        self.needs_loop = False  # Closing the slot's loop could end an attempt, such as a detached one.
+        self.left_leases = False  # The slot's loop may still hold a lease that is no longer among `holds`.
+        self.was_agent = False  # A job has acted as an agent in the slot's loop, so no other job may use that loop.
+        self.needs_loop = False  # The slot's loop must stay open, because an attempt such as a detached one uses it.
         self._slot_loop = self.nonce = ""  # The id of the slot's loop, and the name under which that was opened.
         self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
 
@@ -83,10 +86,13 @@ class Claim:
         finally:
             loss = None
             if self.session.engine is engine():  # A forked child leaves its parent's leases alone.
+                # Find a lost lease of which the caller has not heard yet. It is raised below if the block succeeded.
                 losses = (hold.loss() for hold in self.holds if not (hold.ended_elsewhere or hold.reported))
                 loss = next(filter(None, losses), None)
                 closing = self.session.clean_up(self.close(cause))
                 unreachable = isinstance(cause, Unavailable) and cause.code != "store_unavailable"
+                # The clean-up runs in the background. The caller waits for it, unless the cluster cannot be reached or
+                # a generator is being closed. It waits only briefly after a loss, or an error that postpones nothing.
                 if not (unreachable or isinstance(cause, GeneratorExit)):
                     hurried = loss or (cause and postponement(cause) is None)
                     await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
@@ -102,7 +108,7 @@ class Claim:
             raise ValueError("wait must be 0 or more seconds")
         deadline, failures = now() + wait, 0
         self._asking = asyncio.create_task(self._ask())
-        await asyncio.shield(self._asking)  # `close` needs the answer.
+        await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
                 await self.slot.presence.log_reason_for_waiting(self.answer, self.slot.number)
@@ -142,9 +148,10 @@ class Claim:
                 with _features.CLAIM_OPTIONS.required():
                     return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
             except Error as error:
+                # Only if the slot's loop no longer exists is the request repeated, in a new loop.
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
                     raise
-                self._slot_loop = ""  # It has ended while the slot was idle.
+                self._slot_loop = ""  # The loop has expired while the slot was idle.
 
     async def _loop_of_slot(self) -> str | None:
         if self.slot and not self._slot_loop:
@@ -168,14 +175,17 @@ class Claim:
                 limit.reschedule(None)
 
         try:
-            # After a failover the board may begin the wait anew.
+            # After a failover the board may begin the wait anew, so the client keeps its own limit on the time.
+            # `let_it_arrive` lifts that limit once an answer has begun to arrive.
             async with asyncio.timeout(wait + PARTING_TIME) as limit:
                 await self._request(replace(request, on_arriving=let_it_arrive))
         except TimeoutError:
             await self._close_loop()
             self.answer = {"outcome": "timeout"}
         if self.holds:
-            self._loop = ""  # It expires after its leases, which may be handed to another process.
+            # Forget the loop, so that `close` does not end it: its leases may be handed to another process.
+            # The loop expires by itself after them.
+            self._loop = ""
 
     async def _request(self, request: Request) -> None:
         sent = now()
@@ -198,13 +208,17 @@ class Claim:
         if is_suspension(cause):  # The job around this block waits, which is no failure of this item.
             return post(f"{path}/release", refund=True)
         if cause is not None and (delay := postponement(cause)) is not None:
-            is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
+            # The key was never posted as an item, and only serves as a lock. Others must not wait for it, so it is
+            # released without a delay.
+            is_lock = "attempt" in grant and not is_posted(grant)
             if is_lock or self._refused_delay:
                 return post(f"{path}/release", refund=True)
             return release_for(hold.attempt_log, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
-        can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
+        # Only a posted item can be parked, and `is_posted` tells that from the input in the grant. An adopted lease
+        # came as a handle without an input, so a strict client assumes that it is an item.
+        can_park = is_posted(grant) or (hold.adopted and hold.is_strict)
         if self.delivered and cause is not None:  # The user's block has raised.
             if hold.is_hopeless(cause) and can_park:
                 reason = failure_reason(hold, cause)
@@ -231,7 +245,7 @@ class Claim:
             self._loop = (await self.session.send(post("loops", nonce=secrets.token_hex(12), label="claim")))["loop"]
 
     async def _close_loop(self) -> None:
-        """Closing ends the loop's waits and leases, but only a release refunds the attempt."""
+        """Close the loop, which ends its waits and leases. Release the leases first, which refunds their attempts."""
         if not self._loop:
             return
         try:
@@ -305,7 +319,9 @@ class Claim:
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
         for hold in self.holds:
-            if not (hold.ended or hold.reported or hold.halt()):  # The board fails an overdue attempt within a second.
+            # A lease that was halted, by a cancellation or its time limit, needs no request.
+            # The board itself fails an overdue attempt within a second.
+            if not (hold.ended or hold.reported or hold.halt()):
                 try:
                     await self._end(hold, cause)
                 except LeaseLost as error:
@@ -319,9 +335,11 @@ class ChainedClaim(Claim):
 
     async def complete(self, request: Request) -> None:
         self._asking = asyncio.create_task(self._send(request))
-        await asyncio.shield(self._asking)  # `close` needs the answer.
+        await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
         hold = self.holds[0]
-        if not (hold.over.is_set() or hold.needs_renewal):  # This saves the worker a trip to the engine.
+        # If a new lease came with the answer and needs no renewal yet, start its renewals here.
+        # That saves the worker a separate call to the engine.
+        if not (hold.over.is_set() or hold.needs_renewal):
             hold.start_renewing()
 
     async def _request(self, request: Request) -> None:
@@ -381,7 +399,9 @@ class BorrowedClaim(Claim):
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:
-        # The worker sees only an exit status, and would fail the attempt. So this process parks or postpones it.
+        # The worker that started this process sees only an exit status, and would fail the attempt. So if the cause
+        # should park or postpone the item, this process ends the lease itself. The exception is an output that it has
+        # left for the worker to store.
         parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):

@@ -50,7 +50,7 @@ class Client(Guiding):
         """Prepare a client. The first call connects.
 
         `url` is one URL, a list, or several separated by commas. An argument that is None comes from
-        its variable, such as RAFTBOARD_TOKEN_FILE; that of `name` is RAFTBOARD_AS. Clients with the
+        its environment variable, such as RAFTBOARD_TOKEN_FILE. For `name` that is RAFTBOARD_AS. Clients with the
         same `agent` count as one reader of shared files. A subagent names the `agent` of the client
         that started it as `parent_agent`. All durations are in seconds.
 
@@ -61,7 +61,8 @@ class Client(Guiding):
         """
         given = read_given(url, token, token_file, cacert, cert, key_file, server_name)
         access = find_access(given, profile, login)
-        # As over HTTP, an agent without another name acts under its own.
+        # A strict client that has no name takes that of its agent, as a plain HTTP caller would. A subagent does not,
+        # and the agent's name must be a valid name on the board.
         names_itself = self._strict and not parent_agent and re.fullmatch(r"[a-z][a-z0-9_-]{0,47}", agent)
         default_name = agent if names_itself else system_user()
         self._config = Config(
@@ -92,7 +93,7 @@ class Client(Guiding):
 
     @property
     def _session(self) -> Session:
-        """A forked child has its own engine, and so gets its own connections and idempotency keys."""
+        """The session of this process. A forked child gets a new one, with its own connections and idempotency keys."""
         current = engine()
         if current not in self._sessions:
             inherited = list(self._sessions.values())
@@ -102,10 +103,7 @@ class Client(Guiding):
 
     @property
     def _lenient(self) -> Self:
-        """The same client, but it returns a refused write instead of raising.
-
-        Code of this package then handles that.
-        """
+        """A copy of this client that returns a refused write instead of raising, so that this package can handle it."""
         client = copy(self)
         client._returns_refusals = True
         return client
@@ -116,7 +114,8 @@ class Client(Guiding):
 
     async def _send(self, request: Request) -> Object:
         pattern = request.query.get("pattern")
-        if self._config.strict and isinstance(pattern, str) and pattern.endswith("/"):  # As on the command line.
+        # As on the command line, a pattern that ends in a slash stands for all keys below it.
+        if self._config.strict and isinstance(pattern, str) and pattern.endswith("/"):
             request = replace(request, query=request.query | {"pattern": f"{pattern}**"})
         return await self._run(self._session.send(request))
 
@@ -139,9 +138,9 @@ class Client(Guiding):
     async def _rows(
         self, request: Request, name: str, link: str = "next", parameter: str = "after"
     ) -> AsyncIterator[Object]:
-        """Iterate over the list `name` of all pages.
+        """Iterate over the rows of all pages. Each page has its rows under `name`.
 
-        A page's member `link` is the query `parameter` for the next one.
+        If there is a further page, the page has the member `link`. Its value is sent as the query `parameter`.
         """
         while True:
             page = await self._send(request)

@@ -25,10 +25,10 @@ class Access:
     tls: TLSFiles | None
     token: str = field(repr=False)
     token_file: str
-    origin: str = ""  # The profile or login string that gave some of these, as errors call it.
-    renewal: str = ""  # How to replace the token, if it came from there too.
-    source: str = ""  # Where the credential came from otherwise.
-    passed_over: str = ""  # Why the current profile was not used, as the end of a hint.
+    origin: str = ""  # How errors refer to the profile or login string that gave some of these values.
+    renewal: str = ""  # Advice on how to replace the token, if it came from that profile or login string.
+    source: str = ""  # The argument or variable that gave the credential, if one did.
+    passed_over: str = ""  # Why the current profile was not used. This text is appended to hints.
 
     def credential_hint(self, hint: str) -> str:
         """Say where a refused credential came from, which the node that wrote the hint cannot know."""
@@ -48,12 +48,12 @@ class Config(Access):
     agent: str
     parent_agent: str
     server_name: str
-    token_cluster: str | None  # The cluster of the profile that has the token file, if one has.
+    token_cluster: str | None  # If the token file belongs to a saved profile, the ID of that profile's cluster.
     incarnation: str
     timeout: float
     send_logs: bool = True
     strict: bool = False  # The client comes from `connect` or `connect_async`.
-    is_async: bool = False  # The code in its hints needs `await`.
+    is_async: bool = False  # The client is for asyncio, so the code in its hints needs `await`.
 
     def __post_init__(self) -> None:
         for name in ("name", "agent", "parent_agent", "token", "incarnation"):
@@ -68,15 +68,16 @@ class Config(Access):
 
 
 def setting(argument: File | None, variable: str) -> str:
-    """An argument wins over its variable, even if it is empty."""
+    """Return the argument, even if it is empty. If it is None, return the variable RAFTBOARD_<variable>, or ""."""
     return os.environ.get(f"RAFTBOARD_{variable}", "") if argument is None else os.fspath(argument)
 
 
 def stated_name(argument: str | None) -> str:
     """Return the name that the client sends, or "" to leave that to its token.
 
-    `raftboard work` sets RAFTBOARD_AS for its job even if its own token only implies that name. A job that uses another
-    token must not send it, because the two would contradict each other.
+    `raftboard work` sets RAFTBOARD_AS for its jobs. If the worker got that name only from its token, it also sets
+    RAFTBOARD_AS_IMPLIED to it. The client does not send such a name, because it would contradict any other token that
+    the job may use.
     """
     name = setting(argument, "AS")
     return "" if argument is None and name == setting(None, "AS_IMPLIED") else name
@@ -112,7 +113,7 @@ def parse_urls(urls: str | Sequence[str]) -> list[SplitResult]:
 
 
 def _likely_url(text: str) -> str:
-    """People give an address as curl takes it, or the gRPC address of the command line."""
+    """Guess the URL that was meant. People often leave out the scheme, or give the command line's gRPC port."""
     if not (address := re.fullmatch(r"(?:\w+://)?([\w.-]+|\[[\w:]+\])(?::([1-9]\d*))?", text)):
         return "http://127.0.0.1:8972"
     host, port = address.groups()

@@ -1,4 +1,4 @@
-"""Makes strict boards. What strictness changes is decided where it applies, by `Config.strict`."""
+"""Makes strict boards, which raise every refusal. Other modules read `Config.strict` where strictness matters."""
 
 import inspect
 from collections.abc import Callable, Generator
@@ -17,7 +17,8 @@ T = TypeVar("T")
 class StrictBoard(Board):
     _strict = True
 
-    if not TYPE_CHECKING:  # A type checker should report these mistakes too.
+    # The following methods only explain common mistakes. A type checker must not see them, or it would accept those.
+    if not TYPE_CHECKING:
 
         def __aenter__(self, *_):
             raise TypeError("connect() gives a blocking board: write `async with raftboard.connect_async() as board:`")
@@ -42,7 +43,7 @@ class StrictAsyncBoard(AsyncBoard):
     _strict = True
 
     def __await__(self) -> Generator[None, None, Self]:
-        """Other libraries have taught people to await a connection."""
+        """Allow `await connect_async()`, which people write because other libraries need it."""
         yield from ()
         return self
 

@@ -13,7 +13,8 @@ from ._engine import now
 from ._tls import refuses_client
 
 LARGE_BYTES = 16 << 10
-# So much of an answer can be read while the rest arrives. It is enough for the lease handles of a batch.
+# So many bytes at the start of an answer are kept in `Connection.arriving`, where a caller can read them while the rest
+# arrives. That is enough for the lease handles of a batch.
 START_BYTES = 256 << 10
 TCP_INFO = struct.Struct("52xII60xQ")  # Linux: ms since the last data, ms since the last ACK, acknowledged bytes.
 
@@ -29,16 +30,16 @@ class Response(NamedTuple):
 
 
 class Connection(asyncio.Protocol):
-    """Unlike a StreamWriter, this sends nothing when a forked child collects it."""
+    """An HTTP connection. Unlike a StreamWriter, it sends nothing when a forked child garbage-collects it."""
 
     def __init__(self) -> None:
         self.reader = asyncio.StreamReader()
-        self.refusal: Exception | None = None
+        self.refusal: Exception | None = None  # The TLS error with which the server has refused this client.
         self.heard = False  # The server has sent something.
         self.bytes_left = math.inf  # The connection is dropped if the server sends more.
         self.request_bytes = 0
         self.wants_range = False
-        self.is_large = False  # The request or its answer.
+        self.is_large = False  # The current request or its answer is large.
         self.arriving = b""  # The start of the answer's body.
         self._moved_at = 0.0
         self._acknowledged = 0
@@ -62,7 +63,9 @@ class Connection(asyncio.Protocol):
 
     def send(self, head: bytes, body: bytes) -> None:
         self.request_bytes, self.is_large, self.arriving = len(body), len(body) >= LARGE_BYTES, b""
-        if self.is_large:  # A node waits only briefly for the head, so it must not share a TLS record with the body.
+        # A node waits only briefly for the head. A TLS record can be read only once it is whole, so the head must not
+        # share one with a large body.
+        if self.is_large:
             self.transport.write(head)
             self.transport.write(body)
         else:
@@ -74,6 +77,7 @@ class Connection(asyncio.Protocol):
             with suppress(OSError, struct.error):  # The socket is closed, or the kernel tells less.
                 info = self._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
                 since_data, since_ack, acknowledged = TCP_INFO.unpack(info)
+                # If more of a large request has been acknowledged, the last ACK counts as movement too.
                 if self.is_large and acknowledged > self._acknowledged:
                     self._acknowledged, since_data = acknowledged, min(since_data, since_ack)
                 if acknowledged:  # The kernels of some sandboxes report only zeros.
@@ -88,7 +92,8 @@ class Connection(asyncio.Protocol):
         if status < 200:
             return await self.read_response()
         headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
-        if self.wants_range and status == 200:  # The whole file need not fit in memory.
+        # The answer has the whole file instead of a range. It is not read, because it may not fit in memory.
+        if self.wants_range and status == 200:
             raise NotANode("a proxy has dropped the header Range: make it pass that on")
         if headers.get("transfer-encoding", "").lower() == "chunked":
             body = await self._read_chunks()
@@ -98,9 +103,12 @@ class Connection(asyncio.Protocol):
             except asyncio.IncompleteReadError as cut:
                 if not (status == 206 and self.arriving):
                     raise
-                body = self.arriving + cut.partial  # If the file is damaged, the request for the rest says so.
+                # A range of a file broke off. Return the part that has arrived, and the caller asks for the rest.
+                # If the cause is a damaged file, the answer to that request says so.
+                body = self.arriving + cut.partial
         else:
             body = await self.reader.read()
+        # The connection cannot be reused after an answer in HTTP/1.0, or if the server is about to close it.
         if head[0] == "0" or headers.get("connection", "").lower() == "close":
             self.transport.abort()
         return Response(status, headers, body)

@@ -12,7 +12,11 @@ ADD_EXAMPLE = "lease.add(usd=0.02)"
 
 
 def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
-    """Add to the attempt's totals, or let the board add if other processes share the lease and no file of counts."""
+    """Add to the attempt's totals.
+
+    Only a lease that came from another process has `hold.additions`. The processes then sum up their amounts in a
+    shared file of counts. If that cannot be used, each amount is sent to the board, which does the adding.
+    """
     for name, amount in amounts.items():
         if isinstance(amount, bool):
             raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")

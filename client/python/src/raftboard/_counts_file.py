@@ -1,7 +1,12 @@
 """The file in which the processes of one `raftboard work` job note their counts.
 
-The worker delivers what a process leaves unsent. A line has the item's key, and then "- attempt GENERATION",
-"- refused -", "NAME add AMOUNT", or "NAME TOTAL STORED".
+If a process ends before it has sent its counts to the board, the worker sends them. Each line begins with the item's
+key, and goes on in one of four ways:
+
+    - attempt GENERATION    the worker has begun this attempt
+    - refused -             a count was refused as invalid
+    NAME add AMOUNT         an amount was added to a count
+    NAME TOTAL STORED       a count was set; STORED says whether the board has that total already
 """
 
 import sys
@@ -25,10 +30,10 @@ class CountsFile:
         self._path, self._key, self._generation = path, grant["key"], str(grant["generation"])
         self._totals = Totals()
         self._offset = 0
-        # The worker has written this attempt's line, so it reads this very file. In a container, the same path may lead
-        # to another file.
+        # This becomes true if the file has the worker's line for this attempt, which proves that the worker reads this
+        # very file. In a container, the same path may lead to another file.
         self.takes_additions = False
-        self.totals()
+        self.totals()  # Read the lines that are there already.
 
     @classmethod
     def inherited(cls, grant: Object) -> Self | None:
@@ -37,7 +42,7 @@ class CountsFile:
 
     def note(self, counts: Mapping[str, float], *, stored: bool) -> None:
         """Record totals. `stored` says that the board has them already."""
-        with suppress(OSError):  # This process sends them too.
+        with suppress(OSError):  # The file is only a fallback, because this process sends the totals itself too.
             self._append(f"{name} {total} {stored}" for name, total in counts.items())
 
     def note_refusal(self) -> None:
@@ -54,7 +59,7 @@ class CountsFile:
                 file.write(text.encode())
 
     def totals(self) -> Totals:
-        """Return the totals of all processes. They stay as they are once the worker has removed the directory."""
+        """Read the new lines, and return the totals over all processes. If the file is gone, the last totals stay."""
         with suppress(OSError), self._path.open("rb") as file:
             file.seek(self._offset)
             for line in file:

@@ -15,11 +15,13 @@ class DeleteCalls(Client):
         """Delete the keys that `keys(pattern)` lists, each under its own rules, and return their number.
 
         A key stays if it changes after it was listed, or if you may not delete it. The call then deletes the others,
-        and raises Refused on any board. Its `json` has the number `deleted`, and in `spared` each key's reason.
+        and raises Refused, even on a board that is not strict. The error's `json` has the number of keys that were
+        `deleted`. Under `spared` it maps each key that stays to the reason.
         """
         if not pattern:  # A node lists all keys for an empty pattern.
             raise ValueError("delete_all needs a key, or a pattern such as 'cache/**'")
-        if pattern.endswith("/"):  # It may come from an empty variable.
+        # The caller may have meant f"cache/{name}" with an empty name, so this must not delete all keys below it.
+        if pattern.endswith("/"):
             call = self._for_caller(f"`board.delete_all('{pattern}**')`")
             raise ValueError(f"{pattern} ends in /, so nothing was deleted: for all keys below it, write {call}")
         await self._run(warn_of_keys_below(self._session, pattern))
@@ -27,7 +29,8 @@ class DeleteCalls(Client):
         listed = [(row["key"], row["version"]) async for row in rows]
         try:
             spared = await self._delete_in_rounds(listed)
-        except Unavailable as error:  # NotDone would be true only of the last request.
+        # The error may be NotDone, which says that nothing has changed. But earlier requests may have deleted keys.
+        except Unavailable as error:
             message = f"some of the {len(listed)} keys may have been deleted. Then: {error.message}"
             raise UnknownOutcome.make(error.code, message, "repeat the call to delete the rest") from error
         deleted = len(listed) - len(spared)
@@ -39,7 +42,11 @@ class DeleteCalls(Client):
         return deleted
 
     async def _delete_in_rounds(self, listed: Sequence[tuple[str, int]]) -> dict[str, str]:
-        """A prerequisite can go only after the items that need it, so the rest is tried again in reverse."""
+        """Delete the keys, and return those that stay, with the reasons.
+
+        A prerequisite can be deleted only after the items that need it. So the keys that stay are tried again in
+        reverse order, until a round deletes nothing.
+        """
         while True:
             spared: dict[str, str] = {}
             for start in range(0, len(listed), TXN_OPERATIONS):
@@ -49,7 +56,10 @@ class DeleteCalls(Client):
             listed = [(key, version) for key, version in reversed(listed) if key in spared]
 
     async def _delete_listed(self, listed: Sequence[tuple[str, int]]) -> dict[str, str]:
-        """Return the keys that stay, with the reasons. A txn is all or nothing, so a refused one is halved."""
+        """Delete the keys in one transaction, and return those that stay, with the reasons.
+
+        A transaction is all or nothing, so after a refusal each half of the keys is tried on its own.
+        """
         guards = [{"version": {"key": key, "version": version}} for key, version in listed]
         ops = [{"delete": {"key": key, "if_version": version}} for key, version in listed]
         try:

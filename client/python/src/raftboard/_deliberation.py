@@ -1,4 +1,7 @@
-"""Digests of the transcript, and what follows from the proposals on a desk."""
+"""Digests, which summarize old messages of the transcript, and queries about the proposals that agents discuss.
+
+A *desk* is a named channel in the transcript.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -134,7 +137,10 @@ class DeliberationCalls(Client):
         window: int | None = None,
         threshold: int | None = None,
     ) -> Bids:
-        """Show who should speak next. `members` names who may, or maps each to the urge at which it speaks."""
+        """Show who should speak next.
+
+        `members` lists the agents that may speak. As a mapping, it also gives the urge that each needs to speak.
+        """
         if isinstance(members, Mapping):
             members = [f"{agent}={urge}" for agent, urge in members.items()]
         request = get("transcript/bids", member=members, desk=desk, at=at, window=window, threshold=threshold)

@@ -15,8 +15,8 @@ class Dialer:
     def __init__(self, host: str, port: int, server_name: str | None) -> None:
         self._host, self._port, self._server_name = host, port, server_name
         self._proxy = proxy_for(host, port)
-        self.last_way = ""  # "direct" or "proxy", until the node fails.
-        self.cause = self.next_step = ""  # For an error message, if the last try has failed at the proxy too.
+        self.last_way = ""  # How the node was last reached: "direct" or "proxy". It is cleared when the node fails.
+        self.cause = self.next_step = ""  # Texts for an error message, if the last try has failed both ways.
 
     async def open(self, context: ssl.SSLContext | None) -> Connection:
         return await (self._race(self._proxy, context) if self._proxy else self._direct(context))
@@ -26,6 +26,7 @@ class Dialer:
 
         The race includes the TLS handshake, so a proxy that grants a tunnel and then intercepts it cannot win.
         """
+        # The direct way gets only a short head start if no way has worked yet and the certificate is checked.
         verifies = context and context.verify_mode == ssl.CERT_REQUIRED
         head_start = HEAD_START if verifies and not self.last_way else LONG_HEAD_START
         ways = [direct := asyncio.create_task(self._direct(context))]
@@ -42,7 +43,8 @@ class Dialer:
                 winner = direct
             else:
                 ways.append(tunnel := asyncio.create_task(self._tunnel(proxy, context)))
-                while await _hangs_after_refusal(direct, tunnel):  # The node may restart meanwhile.
+                # The node refuses, and the proxy hangs. Keep dialing directly, because the node may be restarting.
+                while await _hangs_after_refusal(direct, tunnel):
                     refusal = direct.exception()
                     ways[0] = direct = asyncio.create_task(self._direct(context))
                 winner = await _first_to_reach(direct, tunnel)
@@ -95,7 +97,9 @@ async def _first_to_reach(
     pending = {direct, tunnel}
     while pending and not (_reached(direct) or _reached(tunnel)):
         _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
-    if _failure(tunnel):  # The wrong certificate may be the proxy's.
+    # The tunnel may have ended with a wrong certificate, which may be the proxy's own.
+    # So give the direct way more time.
+    if _failure(tunnel):
         await asyncio.wait([direct], timeout=LONG_HEAD_START)
     return next(filter(_reached, (direct, tunnel)), None)
 

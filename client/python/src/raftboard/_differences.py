@@ -1,4 +1,7 @@
-"""Finds what a value loses when it is stored and read back. It names places and types, because values may be secret."""
+"""Finds what a value loses when it is stored and read back.
+
+The messages give only the place and the type of what is lost, because the value itself may be secret.
+"""
 
 from collections import deque
 from collections.abc import Iterator, Mapping
@@ -33,7 +36,7 @@ def is_plain_json(value: Any) -> bool:
 
 
 def class_of(value: object) -> type:
-    """Pydantic makes a class for each use of a generic model, and these count as one."""
+    """Return a value's class. Pydantic makes a class for each Model[X], and for those this returns Model itself."""
     return getattr(type(value), "__pydantic_generic_metadata__", {}).get("origin") or type(value)
 
 
@@ -54,7 +57,11 @@ def fields_of(value: Any) -> dict[str, Any] | None:
 
 
 def differences(given: Any, back: Any, path: str, within: tuple[int, ...] = ()) -> Iterator[Difference]:
-    """Compare a value with its copy. Plain JSON may become a richer type, since only a declared type does that."""
+    """Yield the differences between a value and the copy that came back from storage.
+
+    Plain JSON may come back as a richer type. That is no difference, because only a declared type causes it.
+    `path` says where the value is, and `within` has the ids of the values that enclose it.
+    """
     is_cycle = id(given) in within and type(given) is type(back)  # A private field may point to its parent.
     if given is back or is_cycle:
         return
@@ -111,6 +118,7 @@ def _in_mapping(
         return
     keys_back = {key: key for key in back}
     for key, key_at_position in zip(given, back, strict=True):
+        # A key that has changed, as from 1 to "1", is matched by its position instead.
         key_back = keys_back.get(key, key_at_position)
         yield from differences(key, key_back, f"a key of {path}")
         yield from differences(given[key], back[key_back], f"{path}[{key!r:.40}]", within)
@@ -118,7 +126,9 @@ def _in_mapping(
 
 def _in_fields(given: Any, back: dict[str, Any], path: str, within: tuple[int, ...]) -> Iterator[Difference]:
     held = fields_of(given)
-    if held is None:  # The class has parsed plain data by its own rules, so only the objects in that data count.
+    # Plain data was given, and a class has parsed it by its own rules. So only the models, dataclasses and named tuples
+    # inside that data are compared.
+    if held is None:
         parsed = given.items() if isinstance(given, dict) else ()
         held = {name: member for name, member in parsed if name in back and _holds_object(member)}
     for name, member in held.items():

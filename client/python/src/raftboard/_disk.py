@@ -34,11 +34,11 @@ class LocalFile:
     name: str
     path: str
     size: int
-    state: tuple[int, ...]  # It differs once the file has changed.
+    state: tuple[int, ...]  # The file's device, inode, size and time of change, which show if it has changed since.
     executable: bool
 
     def open(self) -> BufferedReader:
-        """Opening a pipe that has taken the file's place must not hang."""
+        """Open the file without blocking, so that the call does not hang if a pipe has taken the file's place."""
         return open(self.path, "rb", opener=lambda path, flags: os.open(path, flags | getattr(os, "O_NONBLOCK", 0)))
 
     def read(self, opened: BufferedReader, count: int) -> bytes:
@@ -67,7 +67,8 @@ def _is_directory(status: os.stat_result) -> bool:
 
 
 def _is_program(path: str, status: os.stat_result) -> bool:
-    if sys.platform == "win32":  # It has no executable bit, so a script would not run on a worker with Linux.
+    # Windows has no executable bit, so judge by the content. Without the bit, a Linux worker could not run the script.
+    if sys.platform == "win32":
         with open(path, "rb") as opened:
             return opened.read(4).startswith((b"#!", b"\x7fELF"))
     return bool(status.st_mode & stat.S_IXUSR)
@@ -76,8 +77,9 @@ def _is_program(path: str, status: os.stat_result) -> bool:
 def find(attach: Attach, outputs: Path | None = None) -> Found:
     """List the files to attach, each with its name.
 
-    A file gets its base name. The names of a directory's files begin with that of the directory, except in `outputs`.
-    Where files would collide, as images/1.png and masks/1.png do, they keep the directories that differ.
+    A file gets its base name. The files in a directory get names that begin with the directory's name. The files in
+    `outputs`, which is a job's output directory, get no such prefix. If the names of files would collide, as for
+    images/1.png and masks/1.png, they keep the parent directories that differ.
     """
     if isinstance(attach, str | bytes | os.PathLike):
         raise TypeError(f"the files to attach are a list: write [{attach!r}]")
@@ -127,6 +129,8 @@ def _walk(path: str, name: str, status: os.stat_result, above: tuple[str, ...] =
     if _is_directory(status):
         for child in sorted(os.listdir(path)):
             below = os.path.join(path, child)
+            # At the top of an output directory, where `name` is empty, the file COMPLETION is skipped.
+            # It is a note to the worker, and not an output.
             if name or child != COMPLETION:
                 yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below), (*above, path))
     elif stat.S_ISREG(status.st_mode):

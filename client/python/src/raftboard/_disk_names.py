@@ -21,8 +21,8 @@ _NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|l
 class UnfitName(FileExistsError, ValueError):
     """Programs expect FileExistsError for a name that is taken, and ValueError for one that Windows forbids."""
 
-    limit = "names"  # The disk_limit of a release.
-    of_item = False  # It is about the files of the job's own item, which another worker may be able to hold.
+    limit = "names"  # Which limit of the disk was met. It goes to the board as disk_limit when the item is given back.
+    of_item = False  # The name is that of a file of the job's own item, so a worker with another disk may succeed.
 
 
 def _fold(name: str) -> str:
@@ -39,8 +39,12 @@ def _listing(directory: Path) -> dict[str, list[str]]:
 
 
 def _spelling(directory: Path, name: str, listing: Callable[[Path], dict[str, list[str]]] = _listing) -> str:
-    """Return the entry that a name reaches. Unicode forms are ignored, because some disks change those themselves."""
+    """Return the spelling of the existing entry that the disk takes `name` for, or else `name` itself.
+
+    Unicode forms are ignored, because some disks change those themselves.
+    """
     spellings = {name, name.swapcase()}
+    # If the name also exists with its letter case swapped, the disk may ignore case. Then the listing decides.
     if len(spellings) > 1 and all(os.path.lexists(directory / spelling) for spelling in spellings):
         alike = listing(directory).get(_fold(name))
         if alike and unicodedata.normalize("NFC", name) not in alike:
@@ -99,6 +103,6 @@ class NameSet:
 
 
 def is_too_long(error: OSError) -> bool:
-    """Unless long paths are switched on, Windows reports one as missing."""
+    """Whether a path was too long. Unless long paths are switched on, Windows reports such a path as missing."""
     lengths = (len(os.path.abspath(path)) for path in (error.filename, error.filename2) if path)
     return sys.platform == "win32" and isinstance(error, FileNotFoundError) and max(lengths, default=0) >= 248

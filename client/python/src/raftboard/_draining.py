@@ -16,13 +16,13 @@ from typing import Protocol
 from . import _sigterm
 from ._engine import engine, log
 
-LINGER_TIME = 5.0
+LINGER_TIME = 5.0  # If the process still runs so long after a signal has stopped its last worker, it gets a warning.
 
 
 class Draining(Protocol):
     """A worker. Its methods run in a signal handler, so they must neither wait nor log."""
 
-    signal_name: str
+    signal_name: str  # The signal that has told it to drain, or "" until then.
 
     def drain(self, signal_name: str) -> None: ...
 
@@ -44,19 +44,22 @@ class _Handler:
             self.previous(number, frame)
 
     def tell_workers(self, number: int) -> bool:
-        """Return whether the previous handler must hear the signal too."""
+        """Drain each worker, or cut it short if it drains already.
+
+        Return whether the previous handler must hear the signal too.
+        """
         workers = list(_workers.values())
         is_first = any(not worker.signal_name for worker in workers)
         for worker in workers:
             if not worker.signal_name:
                 worker.drain(signal.Signals(number).name)
-            elif self.previous is not _sigterm.handle:  # That one gives the items back itself.
+            elif self.previous is not _sigterm.handle:  # _sigterm.handle gives the items back itself.
                 worker.cut_short()
         return not is_first or _is_programs_own(self.previous)
 
 
 def _hear_ctrl_c() -> bool:
-    """Tell the workers of Ctrl-C from another thread, and return whether that is all it should do.
+    """Tell the workers of Ctrl-C from another thread, and return True if no other handler needs to hear of it.
 
     On Windows, Python runs no handler while the main thread is in a call, such as a job's request to a model.
     """
@@ -73,9 +76,9 @@ if sys.platform == "win32":
 
 
 def _is_programs_own(handler: object) -> bool:
-    """Whether the program installed this handler.
+    """Whether the program itself has installed this handler, and not Python, asyncio or this package.
 
-    It then gets every signal, so that a server beside the worker stops.
+    Such a handler gets every signal, so that a server which runs beside the worker stops too.
     """
     is_of_asyncio_run = isinstance(handler, partial) and getattr(handler.func, "__module__", "") == "asyncio.runners"
     return not is_of_asyncio_run and handler not in (signal.default_int_handler, _sigterm.handle)
@@ -83,7 +86,10 @@ def _is_programs_own(handler: object) -> bool:
 
 @contextmanager
 def draining_on_signals(worker: Draining) -> Iterator[None]:
-    """Use this inside `before_sigterm`. As there, the main thread's handlers serve the workers of all threads."""
+    """Make signals drain the worker during the block. Use this inside `_sigterm.before_sigterm`.
+
+    Only the main thread can set handlers, and those then serve the workers of all threads.
+    """
     _workers[token := object()] = worker
     if is_main := threading.current_thread() is threading.main_thread():
         if not _in_main_thread:
@@ -127,7 +133,7 @@ def _restore() -> None:
 
 
 def _after_fork() -> None:
-    """A job's child must end on its first signal."""
+    """Remove the handlers in a process that a job has forked, so that it ends on its first signal."""
     _workers.clear()
     _in_main_thread.clear()
     _restore()

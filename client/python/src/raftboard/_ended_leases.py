@@ -11,7 +11,7 @@ from ._errors import Error
 from ._records import Object
 
 ASK_EVERY = 1.0
-ASK_OLD_NODE_AFTER = 60.0  # It may be upgraded meanwhile.
+ASK_OLD_NODE_AFTER = 60.0  # A node that lacks the query is asked again after so long, in case it was upgraded.
 LEASES_PER_REQUEST = 4096
 
 
@@ -25,7 +25,10 @@ class Watched(Protocol):
 
 
 class EndedLeases:
-    """Asks every second which of a session's leases have ended, for as long as it holds any. It runs on the engine."""
+    """Asks the board every second which of a session's leases have ended, as long as the session holds any.
+
+    It runs on the engine, which is the client's background thread.
+    """
 
     def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:
         self._ask = ask
@@ -56,7 +59,8 @@ class EndedLeases:
             for row in (await self._ask(list(holds)))["ended"]:
                 for hold in holds[row["lease"]]:
                     await hold.notice(row)
-        except Error as error:  # The renewals report an outage or a refused credential.
+        # Other errors are ignored here, because the leases' renewals report an outage or a refused credential.
+        except Error as error:
             if _features.ENDED_LEASES.is_missing(error):
                 self._quiet_until = now() + ASK_OLD_NODE_AFTER
         except Exception:

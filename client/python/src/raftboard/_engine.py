@@ -1,8 +1,9 @@
 """The engine, which is the background thread that does all network I/O, and the two ways to wait for it.
 
 Every public method is written once, as a coroutine that runs in the caller's thread and awaits only its Runner. The
-asyncio runner suspends it. The blocking runner never does, so `drive` can run it without an event loop. User code never
-runs on the engine, and so cannot hold up a lease's renewal.
+Runner for asyncio suspends that coroutine while the engine works. The BlockingRunner blocks the thread instead and
+never suspends, so `drive` can run the same coroutine without an event loop. User code never runs on the engine, and
+so cannot hold up a lease's renewal.
 """
 
 import asyncio
@@ -48,7 +49,7 @@ def backoff(failures: int) -> float:
 
 
 def in_thread(function: Callable[[], T]) -> asyncio.Future[T]:
-    """Like asyncio.to_thread, whose executor refuses all work once the main thread has ended."""
+    """Run a function in a new thread. asyncio.to_thread would refuse to do that once the main thread has ended."""
     future: concurrent.futures.Future[T] = concurrent.futures.Future()
     future.set_running_or_notify_cancel()
 
@@ -67,7 +68,8 @@ def in_thread(function: Callable[[], T]) -> asyncio.Future[T]:
 
 def _new_loop() -> asyncio.AbstractEventLoop:
     if sys.platform == "win32":
-        # A new loop takes the main thread's wake-up for itself, and Ctrl-C would no longer wake the program's loop.
+        # A new loop in the main thread takes over the descriptor through which signals wake a loop. Ctrl-C would then
+        # no longer wake the program's own loop, so the descriptor is restored afterwards.
         is_main = threading.current_thread() is threading.main_thread()
         wakeup = signal.set_wakeup_fd(-1) if is_main else -1
         loop = asyncio.ProactorEventLoop()  # The program's policy may choose a loop that takes only 512 sockets.
@@ -81,7 +83,10 @@ def _new_loop() -> asyncio.AbstractEventLoop:
 
 
 def _log_unless_closing(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """On Windows, asyncio fails to shut down a socket that the other side has reset. The call is repeated anyway."""
+    """Log an error of the loop, except that asyncio on Windows fails to shut down a socket after the peer's reset.
+
+    That error does no harm, because the request on that socket is repeated anyway.
+    """
     if not (isinstance(context.get("exception"), OSError) and "_call_connection_lost" in context["message"]):
         loop.default_exception_handler(context)
 
@@ -105,7 +110,7 @@ class Engine:
         threading.Thread(target=self.loop.run_forever, name="raftboard", daemon=True).start()
 
     async def _resolve(self, host: Any, port: Any, **options: int) -> Any:
-        """All who ask for a name share one lookup, so a hung name server costs one thread a name."""
+        """Look up a host. Callers share a running lookup, so a hung name server costs only one thread for each name."""
         name = f"{host}:{port}"
         if name not in self._lookups:
             self._lookups[name] = in_thread(partial(_addresses, host, port, **options))
@@ -188,7 +193,11 @@ class Runner:
     async def parallel(
         self, count: int, job: Callable[[], Coro[None]], interrupted: Callable[[BaseException], None]
     ) -> None:
-        """Run `count` jobs. Threads cannot be cancelled, so their wait goes on unless `interrupted` raises."""
+        """Run `job` `count` times side by side.
+
+        Only BlockingRunner uses `interrupted`. It cannot cancel its threads, so it passes an exception such as
+        KeyboardInterrupt to that function, and goes on waiting for the threads unless the function raises.
+        """
         async with asyncio.TaskGroup() as group:
             for _ in range(count):
                 group.create_task(job())
@@ -205,7 +214,8 @@ class BlockingRunner(Runner):
             future.cancel()  # Ctrl-C ends the request too.
 
     async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
-        # A signal that comes just before a wait does not end it, and on Windows no signal does.
+        # A signal that comes just before a wait does not end it, and on Windows no signal does. So wait in short
+        # slices, between which Python can run the signal's handler.
         may_miss_signal = sys.platform == "win32" or threading.current_thread() is threading.main_thread()
         while may_miss_signal and not future.done():
             with suppress(TimeoutError):
@@ -227,7 +237,9 @@ class BlockingRunner(Runner):
             finally:
                 ended.set()
 
-        ends = []  # After an interrupted join, Python takes a running thread for ended.
+        # Each thread sets an event when it ends. Thread.join would not do: once a join has been interrupted, Python
+        # considers the thread ended although it still runs.
+        ends = []
         try:
             for _ in range(count - 1):
                 threading.Thread(target=run, args=[ended := threading.Event()], daemon=True).start()

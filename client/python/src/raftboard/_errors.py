@@ -4,7 +4,7 @@ from typing import Self
 
 from ._records import Object, Result
 
-# The causes of a loss that stop a worker's job.
+# If a lease ends for one of these causes, the worker halts its job. The values are the error messages.
 HALTS = {"cancelled": "{} was cancelled", "time_limit": "the attempt at {} exceeded its time limit"}
 
 
@@ -16,7 +16,7 @@ class Error(Exception):
         self.json = problem
         self.code: str = problem.get("code") or problem.get("outcome", "")
         self.message: str = problem.get("message") or problem.get("text", "")  # a refused tool has only text
-        self._of_upload = False
+        self._of_upload = False  # A job's transfer of files sets this if the failed request was an upload.
         self.hint: str = problem.get("hint", "")
 
     @classmethod
@@ -61,6 +61,7 @@ class LeaseLost(Error):
 
     @classmethod
     def halt(cls, key: str, cause: str) -> Self:
+        """Make the error for a lease that has ended for one of the causes in HALTS."""
         return cls.make("no_lease", HALTS[cause].format(key), "stop the work", your_lease={"key": key, "cause": cause})
 
     @property

@@ -12,7 +12,7 @@ MAX_REMEMBERED = 10_000
 
 
 def _logs_only_to_terminal() -> bool:
-    """A file or a collector must get every record."""
+    """Whether every log handler is a terminal. Only then may repeats be left out: a file or collector needs all."""
     handlers: list[logging.Handler | None] = []
     logger: logging.Logger | None = log
     while logger:
@@ -30,13 +30,15 @@ def _is_terminal(handler: logging.Handler | None) -> bool:
 
 class FailureLog:
     def __init__(self) -> None:
-        self._shown: set[int] = set()  # The hashes of tracebacks, and of each with its reason.
-        self._repeats: dict[str, tuple[int, str]] = {}  # By reason: their number, and the latest headline.
+        # The failures that were logged. Each adds two hashes: one of its traceback, and one of traceback and reason.
+        self._shown: set[int] = set()
+        self._repeats: dict[str, tuple[int, str]] = {}  # For each reason, the count of repeats and the last headline.
         self._lock = threading.Lock()
 
     def add(self, headline: str, key: str, error: BaseException) -> None:
         if not _logs_only_to_terminal():
             return log.warning("%s", headline, exc_info=error)
+        # The item's key is replaced, so that the same failure of different items counts as a repeat.
         reason = describe(error).replace(key, "KEY")
         place = type(error), *((frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__))
         with self._lock:

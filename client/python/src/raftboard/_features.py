@@ -29,15 +29,15 @@ def _is_unknown_or_inactive(error: Error) -> bool:
 
 
 def _names_field(field: str) -> Callable[[Error], bool]:
-    """In a txn, an older node names a field that it does not have only in its message."""
+    """Make a test for the refusal of an unknown field in a transaction. Only the message has the field's name."""
     return lambda error: error.code == "bad_request" and field in error.message
 
 
 @dataclass(frozen=True)
 class Feature:
     level: int
-    is_missing: Callable[[Error], bool] = _is_unknown_or_inactive  # Whether this refusal says that it is missing.
-    called: str = ""  # What errors call it, if they do not name its level.
+    is_missing: Callable[[Error], bool] = _is_unknown_or_inactive  # Tells whether an error means that it is missing.
+    called: str = ""  # How error messages refer to the feature. If this is empty, they give its level.
 
     @property
     def requirement(self) -> str:
@@ -49,7 +49,10 @@ class Feature:
 
     @contextmanager
     def required(self) -> Iterator[None]:
-        """Make an older node refuse the block in the same way as a cluster below the feature's level."""
+        """Turn an older node's refusal of an unknown route or field, inside the block, into the code not_active.
+
+        The caller thus gets the same error as from a cluster of new nodes that runs below the feature's level.
+        """
         try:
             yield
         except Error as error:
@@ -60,7 +63,7 @@ class Feature:
 
     @contextmanager
     def unless_missing(self) -> Iterator[None]:
-        """Go on after the block, where the caller has its fallback, if the cluster lacks the feature."""
+        """Suppress the block's error if the cluster lacks the feature. The caller's fallback follows the block."""
         try:
             yield
         except Error as error:
@@ -93,7 +96,7 @@ RETRY_FOR = Feature(6)
 SCHEDULES = Feature(6)
 WAITS = Feature(6)
 
-# The client does without these. Each comment says how.
+# The client can work without these features. Each comment says what happens on a cluster that lacks the feature.
 PARKING = Feature(2, _is_inactive)  # A hopeless item fails like any other.
 ATTEMPT_LIMITS = Feature(3, _is_inactive)  # The worker itself parks an item that fails on its last attempt.
 BATCH_ENDINGS = Feature(3)  # Each lease is ended by a request of its own.
@@ -102,7 +105,7 @@ ENDED_LEASES = Feature(3, is_unknown_to_node)  # Only a renewal finds that a lea
 JOB_INBOXES = Feature(4, is_unknown_to_node)  # A job uses the inbox of its name.
 FEEDERS = Feature(5, is_unknown_to_node)  # A wait for a queue ignores what triggers have yet to post to it.
 IGNORE_CLAIM_LIMIT = Feature(5, _names_field("ignore_claim_limit"))  # The lease's limit is lifted before its release.
-JOB_NEWS = Feature(5, is_unknown_to_node)  # A job's tools use the position of its name in the news.
+JOB_NEWS = Feature(5, is_unknown_to_node)  # All jobs under one name share a single read position in the news.
 JOB_VIEWS = Feature(5)  # A job's view includes all that was written under its name.
 RELEASE_DETAILS = Feature(5, is_unknown_to_node)  # A release has no reason, and delays the item instead of the worker.
 REUSED_FILES = Feature(5, lambda error: error.json.get("field") == "ticket")  # `mutate` uploads a key's files again.
@@ -122,7 +125,7 @@ def as_single_claim(batch: Request) -> Request:
 
 
 def without_failure_kind(request: Request, refusal: Error) -> Request | None:
-    """Return the failure to send instead, if a cluster without FAILURE_KINDS has refused this one."""
+    """If a cluster without FAILURE_KINDS has refused a request to fail an item, return a plainer one to send."""
     if not (FAILURE_KINDS.is_missing(refusal) and request.path.endswith("/fail")):
         return None
     body = decode(request.body)
@@ -132,7 +135,7 @@ def without_failure_kind(request: Request, refusal: Error) -> Request | None:
 
 
 def has_item_options(board: Object) -> bool:
-    """Tell this from the description of a board, whose budget_bytes came with the same feature level."""
+    """Whether the cluster has ITEM_OPTIONS. A board's description has budget_bytes from the same feature level on."""
     return "budget_bytes" in board.get("room", ())
 
 

@@ -18,8 +18,9 @@ class TriggerWait:
 
     def __init__(self, pattern: str) -> None:
         self._pattern = pattern
-        # Only feeders that were posted before the first count are awaited, and its answer gives this position. It is
-        # None for an older node, which knows no feeders.
+        # Only the feeders that were posted before the first count are awaited. This is the position in the order of
+        # posting at which that count was made. It is 0 until the first answer, and None if the node is too old to know
+        # feeders.
         self._posted_before: int | None = 0
         self._said_owed = self._said_feeders = False
 
@@ -35,6 +36,7 @@ class TriggerWait:
         return queue
 
     def explain(self, queue: Queue) -> None:
+        # `owed` counts the items that triggers should have posted by now, but have not.
         if queue.owed and not self._said_owed:
             self._said_owed = True
             advice = "if the board is full, call purge or raise max_board_bytes"

@@ -1,6 +1,6 @@
 """Lets a worker download a file once, however many of its items have it.
 
-The cached files are open but have no names, so no job finds them, and they go with the process.
+The cached files are open but have no names, so no job finds them, and they vanish when the process ends.
 """
 
 import shutil
@@ -50,10 +50,10 @@ class FileCache:
         self._lock = threading.Lock()
 
     def take(self, file: Attachment) -> tuple[Cached | None, bool]:
-        """Reserve a file's entry, which is the caller's until it resets `busy`.
+        """Reserve the entry for a file. The entry is the caller's until the caller sets its `busy` to False.
 
-        Without an entry, the second result says whether another job has it, so that waiting helps. Otherwise there is
-        no room.
+        Return (entry, False) on success. Return (None, True) if another job has the entry, so that waiting helps.
+        Return (None, False) if the cache has no room for the file.
         """
         with self._lock:
             if file.sha256 not in self._entries and not self._make_room(file.size):
@@ -70,7 +70,8 @@ class FileCache:
         while used + size > limit or len(self._entries) >= MAX_FILES:
             if size > limit or not (idle := self._idle()):
                 return False
-            # For bytes, drop the oldest file. For a descriptor, drop the smallest of the older half.
+            # If the cache has too many bytes, drop the oldest file. If it has only too many files, drop the smallest
+            # of the older half.
             older = idle[: 1 if used + size > limit else (len(idle) + 1) // 2]
             used -= self._drop(min(older, key=lambda sha256: self._entries[sha256].size))
         return True

@@ -12,6 +12,8 @@ def fingerprint(tree: Any) -> str:
 
 
 def _canonical(tree: Any) -> Any:
+    # Remove what differs between equal inputs: the order of sets and keys, and the ids of messages.
+    # The saver stores a set under "$type", and a dict whose keys are not plain texts under "$pairs".
     match tree:
         case {"$type": [_, ["builtins", "set" | "frozenset", members]]} | {"$pairs": members}:
             return {"$unordered": sorted(map(_canonical, members), key=encode)}

@@ -1,14 +1,15 @@
 """Stores the JSON records of LangGraph checkpoints, which may have any size. The coroutines run on the engine.
 
-A record is stored below records/THREAD/. Its large parts are moved into chunks below chunks/THREAD/, which the records
-of one thread share.
+A *thread* is one series of checkpoints in LangGraph. Each of its records is stored below records/THREAD/. The large
+parts of a record are moved into chunks below chunks/THREAD/, which the records of one thread share.
 
 Deleting unused chunks is safe while a graph runs. A chunk never changes, and its name is never used again. A writer
-reuses a chunk only in a commit which checks that some record with that chunk is still there. So once no record names a
-chunk, none ever will.
+reuses a chunk only in a commit which checks that some record with that chunk is still there. So once no record refers
+to a chunk, none ever will.
 
-Chunks that do not fit into their record's commit are uploaded before it. An empty record, BATCH.TIME, protects them
-meanwhile. If that record is deleted, the writer starts again.
+Chunks that do not fit into their record's commit are uploaded before it. Meanwhile an empty record with the name
+BATCH.TIME protects them from deletion. BATCH is the random prefix of their names, and TIME is when the upload began.
+If that record is deleted, the writer starts again.
 """
 
 import asyncio
@@ -33,7 +34,7 @@ INLINE_BYTES, CHUNK_BYTES = 2048, 16_384  # A growing list writes its last chunk
 MIN_VALUE_LIMIT = 512
 KNOWN_CHUNKS = 50_000
 TRIES = 20
-UPLOAD_TIME = 3600  # After this, pruning takes an upload for abandoned.
+UPLOAD_TIME = 3600  # Pruning treats an upload as abandoned if it began more than so many seconds ago.
 
 _locks: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
@@ -53,8 +54,8 @@ async def retried(work: Callable[[], Awaitable[T]]) -> T:
 class Memory:
     """What a saver remembers between calls, so that it does not upload a chunk twice.
 
-    The keys of `chunks` are the hash of a place, a thread and the digest of some content. The values are the name of
-    the chunk with that content, and a record that names it.
+    A key of `chunks` has three parts: the hash of the place that stores the records, the thread, and the digest of some
+    content. Its value has the name of the chunk with that content, and a record that refers to this chunk.
     """
 
     value_limit: int = 8 * CHUNK_BYTES
@@ -118,6 +119,8 @@ class Records:
         def chunk_for(part: Any) -> str:
             if (key := digest(part)) not in used:
                 known = self._memory.chunks.get((*self._scope, key))
+                # A known chunk is reused only if the commit can check the version of a record that refers to it.
+                # The commit must have room for that check, and must not expect another version of the same record.
                 fits = known and (known[1].name in versions or len(versions) < COMMIT_NAMES)
                 if known and fits and versions.setdefault(known[1].name, known[1].version) == known[1].version:
                     used[key] = known[0]
@@ -128,10 +131,12 @@ class Records:
 
         limit = self._memory.value_limit
         folded = await in_thread(lambda: {key: _fold(tree, limit, chunk_for) for key, tree in record.items()})
+        # `last` has the new chunks that go into the record's own commit. The groups in `ahead` are uploaded before.
         *ahead, last = map(dict, await in_thread(lambda: list(_groups(new.items(), COMMIT_BYTES, COMMIT_NAMES))))
         try:
             if ahead:
                 upload = f"{self.folder}/{batch}.{int(time.time())}"
+                # Store the protecting record with one group. The final commit checks that record, and deletes it.
                 versions[upload], last[upload] = await self.place.commit({upload: {}} | ahead.pop(), {}), None
             for chunks in ahead:
                 await self.place.commit(chunks, {})
@@ -140,6 +145,7 @@ class Records:
             for key in used:
                 self._memory.chunks.pop((*self._scope, key), None)
             if error.code == "too_large" and MIN_VALUE_LIMIT <= error.json.get("limit", 0) < limit:
+                # The board has a lower limit on values than was assumed. The next try makes smaller chunks.
                 self._memory.value_limit = error.json["limit"]
                 raise Changed(error.json) from error
             raise
@@ -147,7 +153,10 @@ class Records:
             self._remember(key, chunk, Row(name, None, version))
 
     async def remove(self, choose: Callable[[list[Row]], Awaitable[list[Row]]], everything: bool) -> None:
-        """Delete the records that `choose` returns, in that order, and then the chunks that no record names."""
+        """Delete the records that `choose` returns, in that order, and then the chunks to which no record refers.
+
+        The empty record of an upload is deleted too if the upload is abandoned, or in any case with `everything`.
+        """
         chunks, rows = await self.place.below(self._chunks, values=False), await self.place.below(self.folder)
         too_old = math.inf if everything else time.time() - UPLOAD_TIME
         doomed = [row for row in rows if not row.value and int(row.name.rpartition(".")[2]) < too_old]
@@ -157,6 +166,7 @@ class Records:
             await self._delete(doomed)
             rows, gone = await self.place.below(self.folder), {digest(row.name.split("/")[2:]) for row in doomed}
             doomed = [row for row in rows if row.name not in spared and row.value.get("needs") in gone]
+        # Loading the remaining records fills `_fetched` with the chunks that are still in use.
         self._fetched.clear()
         for row in rows:
             for member in row.value:
@@ -185,7 +195,9 @@ def _fold(tree: Any, limit: int, chunk_for: Callable[[Any], str]) -> Any:
     small, room = min(limit // 4, INLINE_BYTES), min(limit, CHUNK_BYTES)
     if len(encode(tree)) <= small:
         return tree
-    if isinstance(tree, str):  # A character takes up to six bytes. With the overlap, no cut hides a word from a hook.
+    # A long text is cut into pieces. A character takes up to six bytes in JSON, so a piece has limit // 8 of them.
+    # The pieces overlap, so that a node's hook, which checks each piece, sees every word whole.
+    if isinstance(tree, str):
         length, overlap = limit // 8, limit // 128
         names = [chunk_for(tree[max(0, at - overlap) : at + length]) for at in range(0, len(tree), length)]
         return {"$chunks": _fold(names, limit, chunk_for), "overlap": overlap}

@@ -1,4 +1,7 @@
-"""LangGraph's checkpointer. Each method is written once, for asyncio, and `_blocking` makes its blocking form."""
+"""LangGraph's checkpointer. Each method is written once, for asyncio, and `_blocking` makes its blocking form.
+
+A *thread* is LangGraph's word for one series of checkpoints. A *hold* is this client's state for one lease.
+"""
 
 import copy
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
@@ -31,18 +34,20 @@ P = ParamSpec("P")
 # So a run's first read notes the lease in that run's own copy of the config.
 _LEASE = "__pregel_raftboard_lease"
 _holds: WeakValueDictionary[int, Hold] = WeakValueDictionary()
-# The threads that an attempt has asked about, with the job's files at that time, or None once those have changed.
+# For each attempt, the threads that it has used. Each thread maps to the state of the job's output files when its
+# run began, or to None once the graph has changed those files.
 _known_threads: WeakKeyDictionary[Hold, dict[str, object]] = WeakKeyDictionary()
 _BREAKPOINTS = "interrupt_before", "interrupt_after"
-_INPUT = "__raftboard_input"  # It takes the fingerprint of a run's input to each of its checkpoints.
-# These writes say what happened to a task, and are not its output. The last leads a resume to the node's error_handler.
+_INPUT = "__raftboard_input"  # This key of the config carries the fingerprint of a run's input to each checkpoint.
+# These writes say what happened to a task, and are not its output. With __error_source_node__, a resumed graph goes to
+# the error_handler of the node that failed.
 _CONTROL_WRITES = {*WRITES_IDX_MAP, "__error_source_node__"}
 _STATE_ADVICE = "use plain data, or name the exact class in its field and in the state's schema"
 _NO_TASK = "00000000-0000-0000-0000-000000000000"
 
 
 def _blocking(method: Callable[Concatenate[Any, P], Coro[T]]) -> Callable[Concatenate[Any, P], T]:
-    """LangGraph looks at the signature of put_writes, so it must stay."""
+    """Make the blocking form of a method. It keeps the signature, because LangGraph inspects that of put_writes."""
     call: Callable[..., T] = wraps(method)(lambda self, *args, **kwargs: drive(method(self._twin(), *args, **kwargs)))
     return call
 
@@ -69,7 +74,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         """Invoke a graph, or resume it if the thread has begun. Each checkpoint is stored before the next node runs.
 
         Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
-        Another input needs another thread: under `connect` it raises ValueError, and other clients warn.
+        A new input needs a new thread. With the same thread, a board from `connect` raises ValueError, and others warn.
         """
         with self._explaining_recursion_limit():
             return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
@@ -93,6 +98,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             place.hold.steps.graph_runs[str(thread_id)] += 1
             _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
             wrote = await self._run(place.read(f"wrote-files/{name}"))
+            # An earlier attempt's graph has written files, which this attempt lacks. So the thread starts afresh.
             if wrote.value not in (None, place.hold.grant["generation"]):
                 if isinstance(input, Command):
                     raise ValueError("this attempt lacks the files that the graph wrote: first run it with its input")
@@ -133,9 +139,12 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     ) -> None:
         about = _about(config) | {"task": task_id, "path": task_path}
         place = self._place(_holds.get(config["configurable"].get(_LEASE, 0)))
-        if task_id == _NO_TASK:  # The task that takes an answer stores it. This copy would answer the next question.
+        # The answer to an interrupt is stored by the task that takes it. LangGraph also writes a copy that belongs to
+        # no task. That copy is dropped, because it would answer the next interrupt too.
+        if task_id == _NO_TASK:
             writes = [write for write in writes if write[0] != "__resume__"]
-        if isinstance(dict(writes).get("__error__"), BaseException):  # With any output, the task would pass for done.
+        # The task has failed. Its output is dropped, because a task with any stored output counts as done.
+        if isinstance(dict(writes).get("__error__"), BaseException):
             writes = [write for write in writes if write[0] in _CONTROL_WRITES]
         self._check([write for write in writes if write[0] != "__error__"], place, is_state=False)
         data = {str(WRITES_IDX_MAP.get(write[0], n)): self._dump([*write], place) for n, write in enumerate(writes)}
@@ -149,6 +158,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             return await self._load(thread, found[0], {}) if found else None
 
         about, place = _about(config), self._place()
+        # "__pregel_runtime" shows that a graph is running, and that this is no mere look at its state.
         if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
             config["configurable"][_LEASE], _holds[id(place.hold)] = id(place.hold), place.hold
             name = digest(about["thread"])
@@ -167,6 +177,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         if "thread_id" in where:
             thread, namespace = self._thread(where["thread_id"]), where.get("checkpoint_ns")
             folder = thread.folder if namespace is None else thread.folder_of(namespace, only)
+        # The board can apply the limit only if the folder has a single namespace, and nothing is filtered out here.
         in_order = folder.count("/") > 1 and not (filter or bound)
         for group in await self._newest(folder, limit if in_order else None):
             at, name = position_of(group[0]), group[0].name.split("/")[1]
@@ -178,7 +189,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                     limit = limit and limit - 1
                     yield found
             except Changed:
-                if (await self._run(self._place().read(group[0].name))).value:  # It was not pruned meanwhile.
+                # A chunk is missing. That is no error if the whole checkpoint was pruned meanwhile.
+                if (await self._run(self._place().read(group[0].name))).value:
                     raise
 
     async def adelete_thread(self, thread_id: str) -> None:
@@ -271,7 +283,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         return None
 
     def _report_other_input(self, thread_id: str, *, is_known: bool, is_new_attempt: bool) -> None:
-        """A new attempt may resume, because its item is the same even if its prompt holds the time."""
+        """Raise or warn because a thread is resumed with another input than it began with.
+
+        A new attempt only warns. Its item is the same, and its input may differ only because a prompt holds the time.
+        """
         earlier = "another input" if is_known else "an input that is no longer known"
         message = (
             f"the thread {thread_id!r} began with {earlier}, so this input is not used: give each input its own "
@@ -284,7 +299,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
     @contextmanager
     def _parking(self, place: Keys | Steps) -> Iterator[None]:
-        """Every attempt would meet the error of this block, so it parks the item."""
+        """Make a TypeError or ValueError of the block park the item, because every attempt would meet it."""
         try:
             yield
         except (TypeError, ValueError) as error:
@@ -345,7 +360,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
 
 def _is_selected(at: str, only: str | None, before: str | None) -> bool:
-    """Whether the checkpoint at a position is the `only` one that is wanted, and is older than `before`."""
+    """Whether the checkpoint at the position `at` has the id `only`, and is older than `before`, if these are given.
+
+    Positions sort the newest first, so an older checkpoint has a greater one.
+    """
     if only and at != position(only):
         return False
     return not before or at > position(before)

@@ -15,7 +15,9 @@ _GRAPH_ATTRIBUTES = {"nodes", "channels", "input_channels", "trigger_to_nodes"}
 
 
 def classes_for(saver: object) -> set[type]:
-    """LangGraph does not tell a saver which graph calls it, so this looks for the graphs that refer to the saver.
+    """Return the classes in the schemas of the graphs that use this saver.
+
+    LangGraph does not tell a saver which graph calls it, so this looks for the graphs that refer to the saver.
 
     That takes a pass over the heap, so call it only when a state holds a class that is not known yet.
     """
@@ -55,7 +57,9 @@ def _hints_inside(hint: Any) -> list[Any]:
         return []
     try:
         return list(get_type_hints(hint).values())
-    except NameError:  # A class that only a type checker can see is refused when it is stored, and needs `types`.
+    # An annotation refers to a class that only a type checker can see. Such a class is not found here, so the saver
+    # refuses to store it unless the program lists it in `types`.
+    except NameError:
         return list(hint.__annotations__.values())
 
 
@@ -68,5 +72,5 @@ def _is_data_class(hint: Any) -> bool:
 
 
 def _can_be_found(kind: type) -> bool:
-    """LangGraph reads a class back by its module and its name."""
+    """Whether LangGraph can find the class again, which it looks up by its module and its name."""
     return getattr(sys.modules.get(kind.__module__), kind.__name__, None) is kind

@@ -57,7 +57,10 @@ class Keys:
             query["cursor"] = page["cursor"]
 
     async def commit(self, changes: Object, versions: dict[str, int]) -> int:
-        """Store values, or delete them with None, if the `versions` hold. Return the first one's new version."""
+        """Store the values in `changes`, where None deletes a record. Return the new version of the first change.
+
+        Raise Changed unless each record in `versions` still has that version.
+        """
         ops = []
         for name, value in changes.items():
             target = {"key": f"{self.prefix}/{name}", "if_version": versions.get(name, 0)}
@@ -86,8 +89,8 @@ class Keys:
 class Steps:
     """Stores records as steps of an item.
 
-    Steps have no versions, so a hash of the value stands in. Checking it before the write is enough, because only the
-    holder of the lease writes steps, and does so under a lock.
+    Steps have no versions, so a hash of the value stands in for one. The hash is checked in a separate read before the
+    write. That is safe, because only the holder of the lease writes steps, and does so under a lock.
     """
 
     hold: Hold

@@ -1,8 +1,11 @@
 """Lays out the checkpoints of a LangGraph thread as records. The coroutines run on the engine.
 
-The folder NAMESPACE/ID has a checkpoint, and after it one record for each task that ran from there. Each record has a
-small member `about` and a large one, `data`. A checkpoint holds the whole state, except for LangGraph's delta channels.
-Their values come from the tasks of earlier checkpoints, so such a checkpoint names its parent in `needs`.
+Each checkpoint has a folder, records/THREAD/NAMESPACE/POSITION, where POSITION is made from the checkpoint's id. The
+folder has the record `checkpoint`, and after it one record for each task that ran from that checkpoint. Each record has
+a small member `about` and a large one, `data`.
+
+A checkpoint holds the whole state, except for LangGraph's delta channels. The values of those come from the tasks of
+earlier checkpoints. So a checkpoint with such a channel refers to its parent in a third member, `needs`.
 """
 
 from contextlib import suppress
@@ -40,8 +43,10 @@ class Thread(Records):
     async def put(self, about: Object, data: Object, *, copied: bool = False) -> None:
         """Store a checkpoint, or the writes of a task.
 
-        Writes go by their index. As in LangGraph, a write replaces a stored one only if its index is negative.
+        `data` has a task's writes by their index. As in LangGraph, a write replaces a stored one only if its index is
+        negative. `copied` says that the record comes from another thread, so its parent may be missing.
         """
+        # `own` is the checkpoint's record, `name` is the record to write, and `basis` is the parent's, if there is one.
         own = f"{self.folder_of(about['namespace'], about['id'])}/checkpoint"
         name = own.removesuffix("checkpoint") + f"task.{digest(about['task'])}" if "task" in about else own
         basis = f"{self.folder_of(about['namespace'], about['parent'])}/checkpoint" if about.get("parent") else own
@@ -51,6 +56,7 @@ class Thread(Records):
             if old.value and "task" in about:
                 kept = await self.load(old, "data")
                 record["data"] = kept | {index: data[index] for index in data if int(index) < 0 or index not in kept}
+            # A delta channel has no value in this checkpoint, so the checkpoint needs its parent.
             if basis != own and set(about["deltas"]) - set(about["channels"]):
                 if (parent := await self.place.read(basis)).value:
                     record["needs"], versions[basis] = digest(basis.split("/")[2:]), parent.version
@@ -59,11 +65,13 @@ class Thread(Records):
             await self.store(name, record, versions)
 
         async def read_and_write() -> None:
-            if (row := await self.place.read(basis)).value:  # This tells which chunks are still there.
+            # Loading the parent reminds the saver of the chunks that are still there, which the write can then reuse.
+            if (row := await self.place.read(basis)).value:
                 await self.load(row, "data")
             await write(await self.place.read(name))
 
         async with self.lock:
+            # The first try assumes that the record is new, which saves a read.
             with suppress(Changed):
                 return await write(Row(name))
             await retried(read_and_write)
@@ -79,7 +87,8 @@ class Thread(Records):
         everything = not keep_latest and runs is None
 
         async def choose(rows: list[Row]) -> list[Row]:
-            # If this stops halfway, the newest state should be the last to go, but never outlast what it needs.
+            # The deletion may stop halfway. So the oldest records go first, which keeps the newest state for longest.
+            # But if any record needs its parent, the newest go first, so that no record outlasts what it needs.
             oldest_first = not any(row.value.get("needs") for row in rows)
             doomed = rows if everything else await self._unneeded(rows, runs)
             return sorted(doomed, key=position_of, reverse=oldest_first)
@@ -88,6 +97,8 @@ class Thread(Records):
             await retried(lambda: self.remove(choose, everything))
 
     async def _unneeded(self, rows: list[Row], runs: frozenset[str] | None) -> list[Row]:
+        # `needed` below collects the checkpoints that stay. An entry has a namespace, a checkpoint's id, and the delta
+        # channel for which that checkpoint is needed, or None if it stays for its own sake.
         abouts = [await self.load(group[0], "about") for group in checkpoints(rows)]
         deltas, latest = dict[str, set[str]](), dict[str, str]()
         for about in abouts:
@@ -96,6 +107,7 @@ class Thread(Records):
         by_id = {(about["namespace"], about["id"]): about for about in abouts}
         needed = set[tuple[str, str, str | None]]()
         for (space, at), about in by_id.items():
+            # Without `runs`, the latest checkpoint of each namespace stays. With `runs`, those of other runs stay.
             if at == latest[space] if runs is None else about["run"] not in runs:
                 needed.add((space, at, None))
                 for channel in deltas[space]:  # It needs its ancestors back to the last one with the channel's value.
@@ -106,5 +118,6 @@ class Thread(Records):
         kept = {self.folder_of(space, at) for space, at, _ in needed}
         newest = {digest(space): position(at) for space, at in latest.items()}
         # Tasks that are newer than the newest checkpoint stay, because their checkpoint is still being stored.
+        # A newer position is a smaller one. "z" is above all positions, for a namespace without a checkpoint yet.
         arrived = (row for row in rows if position_of(row) >= newest.get(row.name.split("/")[2], "z"))
         return [row for row in arrived if row.name.rpartition("/")[0] not in kept]

@@ -17,6 +17,7 @@ from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 from ._differences import SECRET_ADVICE, Difference, differences, fields_of, is_secret
 from ._model_answers import is_answer_class
 
+# These are the codes of LangGraph's extension types in msgpack.
 _ONE_ARGUMENT, _MODEL = 0, 5
 _METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7  # LangGraph's other extension types call a class by name.
 
@@ -32,7 +33,8 @@ _unpack = partial(ormsgpack.unpackb, ext_hook=_Extension, option=ormsgpack.OPT_N
 
 class Values:
     def __init__(self, types: Iterable[type], schema_classes: Callable[[], Iterable[type]], strict: bool) -> None:
-        try:  # The store works with older versions too.
+        # This import comes late because the LangGraph store, unlike the saver, also works with versions that lack it.
+        try:
             from langgraph.checkpoint.serde._msgpack import SAFE_MSGPACK_METHODS, SAFE_MSGPACK_TYPES
         except ImportError as error:
             raise ImportError("RaftboardSaver needs langgraph-checkpoint 4.0.1 or later: upgrade it") from error
@@ -41,7 +43,11 @@ class Values:
         self._allow([tuple, *types])
 
     def dump(self, value: Any) -> Any:
-        """Only a strict client adds to LangGraph's form, so that workers of 0.5.0 can read what the others store."""
+        """Turn a value into JSON.
+
+        Only a strict client adds the details that LangGraph's form leaves out. Other clients keep to that form, so
+        that workers of release 0.5.0 can read what they store.
+        """
         tree = self.dump_as_langgraph(value)
         return self._exact(value, tree) if self._strict else tree
 
@@ -59,7 +65,8 @@ class Values:
             found = list(differences(value, self.load(tree), path))
         except (TypeError, ValueError) as error:
             return [Difference(path, "cannot be read back", str(error))]
-        # The graph goes on in another thread, and may have changed the value, as by giving a message its id.
+        # The graph goes on in another thread, and may have changed the value meanwhile, as by giving a message its id.
+        # So the differences count only if the value still gives the same JSON.
         return found if found and self.dump(value) == tree else []
 
     def _exact(self, value: Any, tree: Any) -> Any:
@@ -90,7 +97,9 @@ class Values:
         for name, each in tree.items():
             field = declared.get(name)
             if field and is_answer_class(type(value)) and name not in value.model_fields_set:
-                continue  # It must not go back to the model's server.
+                # A model's server sent this response without the field. The field must not appear when the response
+                # is sent back to that server in a later request.
+                continue
             alias = field.validation_alias if field and takes_aliases else None
             if field and _has_open_type(field.annotation):
                 each = self._with_classes(held[name], each)
@@ -98,7 +107,10 @@ class Values:
         return exact
 
     def _with_classes(self, value: Any, tree: Any) -> Any:
-        """Name the allowed models in a field whose type does not. This adds no data, so hidden fields stay hidden."""
+        """Add the classes of allowed models to the JSON of a field whose type, such as Any, does not tell them.
+
+        This adds no data, so fields that a model hides stay hidden.
+        """
         if isinstance(value, list | tuple) and isinstance(tree, list) and len(value) == len(tree):
             return [self._with_classes(*pair) for pair in zip(value, tree, strict=False)]
         if isinstance(value, dict) and isinstance(tree, dict):
@@ -117,7 +129,9 @@ class Values:
                 return [self._spell(each) for each in value]
             case dict() if all(map(_is_plain_key, value)):
                 return {key: self._spell(each) for key, each in value.items()}
-            case dict():  # A long key may have to be cut like any other text.
+            # A key that is long, is no text or begins with $ is stored as a value. A long one can then be cut into
+            # chunks like any other text.
+            case dict():
                 return {"$pairs": self._spell(list(value.items()))}
             case bytes():
                 encoding = "utf-8" if value.decode(errors="ignore").encode() == value else "latin-1"
@@ -148,7 +162,10 @@ class Values:
         return tree
 
     def _checked(self, code: int, content: Any) -> Any:
-        """LangGraph would store any type, and turn an unlisted one into a dict only when a job resumes."""
+        """Raise TypeError unless the class of an extension is allowed.
+
+        LangGraph itself would store any class. It would turn an unlisted one into a dict, but only when a job resumes.
+        """
         if code not in (_NUMPY_ARRAY, _DELTA_SNAPSHOT):
             name = tuple(map(str, content[:2] + (content[3:4] if code == _METHOD_CALL else [])))
             if not self._is_allowed(name):

@@ -26,7 +26,7 @@ EVERYDAY_CALLS = (
     "invalidate(ref, reason), send(name, text), inbox() and who()"
 )
 
-# By class. A class also has the words of its bases.
+# Advice for a missing attribute, by the name of the class. The entries for a base class apply to its subclasses too.
 ATTRIBUTES = {
     "Client": {
         "put write store save create update upsert replace setnx put_if_not_exists getset mset": _WRITE,
@@ -148,7 +148,8 @@ ATTRIBUTES = {
     },
 }
 
-# Other words for our parameters. The first parameter that the method has is suggested.
+# For each of our parameters, other words that people try. If a word is listed for several parameters, the first of them
+# that the called method has is suggested.
 SYNONYMS = {
     "cites": "cite sources",
     "if_version": "version expected_version",
@@ -175,7 +176,7 @@ SYNONYMS = {
     "value": "data input payload",
 }
 
-# By the methods to which they apply, where "" stands for all.
+# Advice for an unknown keyword argument, by the methods to which it applies. The key "" stands for all methods.
 KEYWORDS = {
     "connect connect_async": {
         "host port address endpoint endpoints": "give a URL, as in url='http://localhost:8972'",

@@ -35,7 +35,7 @@ def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str], h
 
 
 def _as_call(name: str, member: object) -> str:
-    """A name alone would leave the arguments to a second guess."""
+    """Show a method with its parameters, so that the reader does not have to guess those next."""
     if not inspect.isfunction(member):
         return name
     parameters = inspect.signature(member).parameters.values()
@@ -52,7 +52,9 @@ class Guiding:
 
         def __getattr__(self, name):
             kind = type(self)
-            if name.startswith("_") or hasattr(kind, name):  # A property keeps its own AttributeError.
+            # A private name gets no advice. A name that the class has is a property which has raised AttributeError.
+            # In both cases the plain lookup raises the right error.
+            if name.startswith("_") or hasattr(kind, name):
                 return object.__getattribute__(self, name)
             advice = attribute_advice(name, (base.__name__ for base in kind.__mro__), dir(self), self)
             message = f"{kind.__name__!r} object has no attribute {name!r}: {for_caller(advice, self._is_async)}"
@@ -88,7 +90,7 @@ def _check_signature(
         signature.bind(*args, **options)
     except TypeError as error:
         unknown = [name for name in options if name not in parameters and method != "request"]
-        if method == "get" and len(args) == 2:  # As for a dict.
+        if method == "get" and len(args) == 2:  # The caller has passed a default, as for dict.get.
             unknown.append("default")
         advice = dict.fromkeys(
             _keyword_advice(method, name, parameters) or _usage(method, signature) for name in unknown or [""]
@@ -110,7 +112,8 @@ def _check_durations(method: str, parameters: Mapping[str, inspect.Parameter], o
 def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
     """Add advice to the TypeError of a lease's method.
 
-    It refuses only calls that Python would refuse anyway, because the lease's board need not be strict.
+    Unlike `check_arguments`, it refuses only calls that Python would refuse anyway. A lease may come from a board that
+    is not strict, which must accept the other calls.
     """
     signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
 
@@ -139,7 +142,8 @@ def _checking(cls: Any, name: str, method: Callable[..., Any]) -> Callable[..., 
 
     def call(self: Guiding, /, *args: Any, **options: Any) -> Any:
         check_arguments(name, signature, args, options, self._is_async)
-        return getattr(super(cls, self), name)(*args, **options)  # A program's tests may patch the base class.
+        # The method is looked up on each call, because a program's tests may patch it in the base class.
+        return getattr(super(cls, self), name)(*args, **options)
 
     async def call_async(self: Guiding, /, *args: Any, **options: Any) -> Any:
         return await call(self, *args, **options)

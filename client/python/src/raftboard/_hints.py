@@ -1,4 +1,4 @@
-"""Words the hints of common refusals as Python calls. The node's own hints name HTTP routes."""
+"""Rewrites the hints of common refusals so that they suggest Python calls. The node's own hints suggest HTTP routes."""
 
 import re
 from collections.abc import Sequence
@@ -58,6 +58,8 @@ def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -
     if not legal:
         return ""
     route = request.path.partition("/")[0]
+    # `legal` is the name without its forbidden characters. `target` becomes the key or pattern that needs a namespace.
+    # `role` is the refused argument: "to" is the queue of post_to, "key" is a key, and any other is a pattern.
     folder, is_wild = legal.partition("*")[0].rstrip("/"), "*" in legal
     is_folder = not is_wild and ("/" not in legal or name.endswith(("/", ":")))
     target, advice = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
@@ -95,7 +97,10 @@ def _named_in(request: Request, problem: Object) -> tuple[str, str]:
 
 
 def declaring_advice(name: str, mode: str, namespaces: Sequence[Object]) -> str:
-    """Suggest the widest namespace for a key or a pattern that overlaps no other, or nothing if it has one."""
+    """Suggest declaring a namespace for a key or a pattern, namely the widest that overlaps no existing namespace.
+
+    Return "" if every candidate overlaps one.
+    """
     segments = name.split("/")
     folders = ["/".join([*segments[:depth], "**"]) for depth in range(1, len(segments))]
     for pattern in *folders, name:

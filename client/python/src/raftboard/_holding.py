@@ -1,4 +1,8 @@
-"""Renews and ends a lease. This runs on the engine, where a caller's cancellation cannot cut it short."""
+"""Renews and ends a lease.
+
+This runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
+A *grant* is the board's answer to a successful claim, as JSON.
+"""
 
 import asyncio
 import math
@@ -105,13 +109,14 @@ class Hold:
     def __init__(self, session: Session, grant: Object, sent: float, renewal: Request) -> None:
         self.session, self.grant = session, grant
         self.ttl: float = grant["ttl_ms"] / 1000
-        self.renewed = sent  # The board began to count after this moment.
+        self.renewed = sent  # When the claim or renewal was sent. The board began to count the ttl no earlier.
         self.expires = sent + self.ttl
         self.limit_at = now() + grant["time_limit_in_ms"] / 1000 if grant.get("time_limit_in_ms") else math.inf
         self.halted: Future[None] = Future()  # The board has said that the job must stop.
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
-        self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
+        # What is "unfit" can never be stored. Every attempt would meet the same error, so that parks the item.
+        self.unfit_files: Exception | None = None  # Such an error about the job's output files.
         self.unfit_values: list[BaseException] = []  # Such errors about its result, steps, posts or waits.
         self.failed_waits: list[tuple[BaseException, str]] = []  # The error and the name of each wait that failed.
         self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
@@ -122,20 +127,20 @@ class Hold:
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False
-        self.ended = ""  # How the holder ended it, as the name of a count of WorkSummary, such as "done".
-        self.ended_elsewhere = ""  # The same, if the holder went around this client, for example with a model's tool.
-        self.ending = False  # A request that may end it is on its way.
-        self.adopted = False  # Another process or client has claimed it.
-        self.given_up = False  # Its job is told that it is lost, but the board has yet to get it back.
-        self.worker_limit = False  # The attempt limit of a worker would park the item, however this attempt ends.
-        self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
+        self.ended = ""  # How the holder ended the lease. This is a field of WorkSummary, such as "done".
+        self.ended_elsewhere = ""  # The same, if the holder did not use this object, but for example a model's tool.
+        self.ending = False  # A request that may end the lease is on its way.
+        self.adopted = False  # Another process or client has claimed the lease.
+        self.given_up = False  # The job was told that the lease is lost, but the lease has yet to be given back.
+        self.worker_limit = False  # Even a release would park the item, because of its worker's max_attempts.
+        self.reported = False  # A call has returned the loss to the caller, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()  # Set when the lease is lost or ended.
         self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self.agent: JobAgent | None = None  # While a worker's job runs.
-        # All calls of the job are those of `agent`. Otherwise only those that name the lease are.
+        # If this is true, all calls of the job are made as `agent`. Otherwise only those that are passed the lease are.
         self.separate = False
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None  # The loss, if only this client's clock has shown it.
@@ -167,12 +172,15 @@ class Hold:
         return self.ended not in ("", "detached")
 
     def is_hopeless(self, cause: object, shared: bool = False) -> bool:
-        """Whether this parks the item. A `shared` error has ended a whole batch, and may be that of another item."""
+        """Whether the cause parks the item at once.
+
+        `shared` says that the error has ended a whole batch, so that another item may be to blame.
+        """
         is_final = isinstance(cause, Permanent) or self.is_runaway(cause)
         return (is_final and not shared) or self.is_unfit(cause)
 
     def is_runaway(self, cause: object) -> bool:
-        """Whether a LangGraph graph has hit its recursion limit, which each further attempt would grant it anew."""
+        """Whether a LangGraph graph has hit its recursion limit. Each further attempt would start that count anew."""
         return is_recursion_limit(cause) and self.is_strict
 
     def is_unfit(self, cause: object) -> bool:
@@ -184,15 +192,19 @@ class Hold:
         return isinstance(cause, BaseException) and (cause is self.unfit_files or cause in self.unfit_values)
 
     def failed_wait(self, cause: object) -> str | None:
-        """Name the wait whose failure is the cause, so that a retry repeats it whatever other threads have stored."""
+        """Return the name of the failed wait that has caused this error, if any.
+
+        The board needs the name, so that a retry repeats that wait even if other threads have stored steps since.
+        """
         names = {id(error): name for error, name in self.failed_waits}
         return next((names[id(error)] for error in _causes_of(cause) if id(error) in names), None)
 
     def kind_of(self, cause: object) -> str | None:
-        """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""
+        """Return "crash" or "check" for a failure that waiting does not cure. `retry_for` gives it no extra tries."""
         if isinstance(cause, BaseException) and ends_worker(cause):
             return "crash"
-        if self.attempt_log.has_refused_count:  # Every try would pay for something that no budget knows of.
+        # A count, such as a cost, was refused as invalid. Every try would thus pay for something that no budget knows.
+        if self.attempt_log.has_refused_count:
             return "crash"
         if isinstance(cause, BaseExceptionGroup):
             return next(filter(None, map(self.kind_of, cause.exceptions)), None)
@@ -218,7 +230,10 @@ class Hold:
         log.warning("%s: %s", self.name, notice)
 
     def encode_result(self, completion: Object) -> bytes:
-        """Another attempt would pay for a result of the same kind, so on a strict board a failure parks the item."""
+        """Encode a completion. On a strict board, a result that is not JSON parks the item.
+
+        Another attempt would only pay for a result of the same kind.
+        """
         try:
             return encode(completion)
         except (TypeError, ValueError, RecursionError) as error:
@@ -229,7 +244,7 @@ class Hold:
             raise unfit from error
 
     def log_cause(self, cause: BaseException) -> None:
-        """A key that serves as a lock gets no log unless its holder writes one."""
+        """Write an exception to the attempt's log. A key that only serves as a lock gets no log for that."""
         if is_suspension(cause):
             return
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
@@ -293,7 +308,8 @@ class Hold:
         return self._renewer is not None
 
     async def start(self) -> None:
-        if self.needs_renewal:  # After a wait, the age of the grant is unknown.
+        # A claim that has waited was sent long ago, and does not show when the lease began. A renewal settles that.
+        if self.needs_renewal:
             await self.renew()
         self.start_renewing()
 
@@ -310,6 +326,7 @@ class Hold:
                 await self.refused(error)
             raise
         self.expires = max(self.expires, sent + (extend or self._lifetime(answer)))
+        # A renewal for less than the ttl must not put off the next regular one.
         if (extend or self.ttl) >= self.ttl:
             self.renewed = sent
         return answer
@@ -318,7 +335,10 @@ class Hold:
         return self.ttl
 
     async def notice(self, ending: Object) -> None:
-        """Take in an ending that was read between renewals. A renewal reports other causes, in the board's words."""
+        """Handle the news that the lease has ended, which the session's poll has found between two renewals.
+
+        Only the causes that halt the job are handled here. The next renewal reports the others, in the board's words.
+        """
         if ending["cause"] in HALTS:
             await self.refused(LeaseLost.halt(ending["key"], ending["cause"]))
 
@@ -369,7 +389,8 @@ class Hold:
         try:
             await self.session.send(request)
         except Error as error:
-            if isinstance(error, Unavailable) or error.code == "limit_requests":  # The release explains the others.
+            # Only an error that passes with time is raised. For any other, the release that follows explains it better.
+            if isinstance(error, Unavailable) or error.code == "limit_requests":
                 raise
         self.worker_limit = False
 
@@ -383,6 +404,7 @@ class Hold:
             await self.refused(error)
             raise
         except Error as error:
+            # An older cluster or a hook may have refused only a detail of the request. Then it is sent without that.
             if plainer := plainer_release(request, error) or _features.without_failure_kind(request, error):
                 if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
                     self.session.reporter.warn_once(NOT_PAUSED)
@@ -420,7 +442,7 @@ def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
 
 
 def listed_holds(session: Session) -> list[Hold]:
-    """Any thread may ask. The `copy` of a weak dictionary fails if the engine adds a lease meanwhile."""
+    """List a session's leases from any thread. The dictionary's own `copy` could fail if the engine adds a lease."""
     return [hold for reference in holds_of(session).valuerefs() if (hold := reference())]
 
 
@@ -431,7 +453,10 @@ def warn_of_inputs(holds: Sequence[Hold]) -> None:
 
 
 async def _send_past_limits(session: Session, txn: Request, released: Sequence[Hold]) -> Object:
-    """Keep the limit of a worker, which is for failures only, from parking the items that a txn releases."""
+    """Send a transaction that releases these leases, and keep their worker's max_attempts from parking the items.
+
+    That limit is meant only for failures.
+    """
     if released:
         body, keys = decode(txn.body), [hold.name for hold in released]
         for op in body["ops"]:

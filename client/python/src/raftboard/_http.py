@@ -15,7 +15,8 @@ IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
 MAX_IDLE = 64
 MAX_UNVERIFIED_BYTES = 1 << 20
 PROBE_TIME = 2.0
-USER_AGENT = "raftboard-python"  # Release 0.2.0 sends none, and nodes show it cancelled items as parked.
+# Nodes recognize the client of release 0.2.0 by its lack of this header, and show it cancelled items as parked.
+USER_AGENT = "raftboard-python"
 
 
 class ClientRefused(OSError):
@@ -30,7 +31,11 @@ def port_of(url: SplitResult) -> int:
 
 
 class Node:
-    """The connections to one URL. A learned URL has the `cluster_id` that its server must show."""
+    """The connections to one URL.
+
+    A URL is *learned* if the cluster has announced it, and the user has not configured it. Only then is `cluster_id`
+    given, and the server at that URL must show this ID.
+    """
 
     def __init__(self, url: SplitResult, config: Config, cluster_id: str = "") -> None:
         self.url = url
@@ -65,7 +70,7 @@ class Node:
         return connection
 
     async def _check_cluster(self, connection: Connection) -> None:
-        """Another cluster may take over an address at any time, so each connection asks before it carries a token."""
+        """Check the server's cluster ID before a token is sent, because another cluster may have taken the address."""
         allowed, connection.bytes_left = connection.bytes_left, MAX_UNVERIFIED_BYTES
         response = await self._round_trip(connection, "GET", "/v1/cluster/id", {}, b"")
         connection.bytes_left = allowed
@@ -97,9 +102,10 @@ class Node:
             raise
 
     async def connect_accepted(self) -> Connection:
-        """Learn whether the client's certificate is accepted before a write depends on it.
+        """Connect, and learn whether the server accepts the client's certificate before a write is sent.
 
-        The refusal can get lost when the server hangs up on a long request, which would leave that in doubt.
+        If the server hung up in the middle of a long request, its refusal could get lost. The client would then not
+        know whether the write was applied.
         """
         connection = await self.connect()
         if self._tls and self._tls.has_certificate and not connection.heard:
@@ -148,13 +154,16 @@ class Node:
 
     def transfer_moved_at(self) -> float:
         """When a large request or answer last made progress."""
-        if now() - self._looked_at > 0.1:  # Hundreds of calls may ask.
+        if now() - self._looked_at > 0.1:  # Hundreds of calls may ask, so the answer is reused for a short time.
             moving = (connection.moved_at() for connection in self._busy if connection.is_large)
             self._transfer_moved_at, self._looked_at = max([self._transfer_moved_at, *moving]), now()
         return self._transfer_moved_at
 
     async def responds(self, headers: dict[str, str], patience: float) -> bool:
-        """Tell a hung node from a long wait or a slow transfer. All calls at this node share one probe."""
+        """Whether the node answers a probe, which tells a hung node from a long wait or a slow transfer.
+
+        All calls at this node share one probe.
+        """
         if not self._probe or self._probe.done():
             self._probe = asyncio.create_task(self._ask(headers, patience))
         return await asyncio.shield(self._probe)
@@ -170,7 +179,7 @@ class Node:
         return True
 
     def _drop_old(self) -> None:
-        """One timer serves all idle connections, because most are used again at once."""
+        """Close the connections that have been idle too long. One timer serves all, since most are reused at once."""
         self._sweep = None
         for connection, since in list(self._idle.items()):
             if (left := since + IDLE_TIME - now()) > 0:

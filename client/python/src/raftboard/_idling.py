@@ -1,4 +1,7 @@
-"""Logs whose item an idle worker waits for. If that holder has died, its lease still lasts for minutes."""
+"""Logs for which held item an idle worker waits, and who holds it.
+
+If the holder has died, its lease may still last for minutes, and the worker would seem to hang.
+"""
 
 import math
 from contextlib import suppress
@@ -22,10 +25,10 @@ class IdleWait:
         self._idle_since = now()
 
     async def explain(self) -> None:
-        """Name the item whose lease ends first, because a dead worker renews nothing."""
+        """Log the item whose lease ends first. Its holder is the most likely to be dead, since the others renew."""
         if now() < max(self._idle_since + QUIET_WAIT, self._told_at + TELL_EVERY):
             return
-        self.restart()  # A look that fails or finds nothing is not repeated at once.
+        self.restart()  # So the request below is not repeated at once if it fails or finds nothing.
         with suppress(Error):  # The worker's own requests report an outage.
             page = await self._session.send(get("claims", pattern=self._pattern, state="held", limit=1000))
             if first := min(page["claims"], key=lambda row: row.get("expires_in_ms", 0), default=None):

@@ -49,11 +49,12 @@ class Message(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class News(Record):
-    """What you should hear of. It is true if something is fresh, and `unread` counts messages until they are read.
+    """What has happened that concerns you. It is true if something is new since you last asked.
 
-    `sent_back` has the `key` of each of your results that was sent back, and `by` whom. `plan` has the
-    `key`, `version` and `author` of each change that others made to the plan or the objective.
-    `invalidated` has the `ref` of each invalidated source of your work, `by` whom, and what it was `used_in`.
+    `unread` counts your messages, new or not, until you have read them.
+    `sent_back` lists your results that a retry has sent back, each with its `key` and `by` whom.
+    `plan` lists the changes that others made to the plan or the objective, each with `key`, `version` and `author`.
+    `invalidated` lists the invalidated sources of your work, each with its `ref`, `by` whom, and what it was `used_in`.
     """
 
     rev: int
@@ -73,7 +74,7 @@ class News(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Agent(Record):
-    """Somebody on the board. `status` is asking, working, waiting, idle or gone. Each list has the first ten."""
+    """Somebody on the board. `status` is asking, working, waiting, idle or gone. Each list is cut after ten entries."""
 
     name: str
     status: str
@@ -133,7 +134,8 @@ class InboxCalls(Client):
     ) -> Sent:
         """Send a message to names, to the keys of items, or to "all". "human" reaches a person. It is not private.
 
-        With `lease`, in a worker's job and under `raftboard work`, replies also reach the item's later attempts.
+        If the sender is a job, replies also reach later attempts at its item. The sender is a job if you pass `lease`,
+        in a worker's job, and under `raftboard work`.
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})
@@ -146,7 +148,10 @@ class InboxCalls(Client):
         return sent
 
     async def reply(self, message: int, text: str, *, person: bool = False, idempotency_key: str | None = None) -> Sent:
-        """Answer the message with this number. Its author gets the answer. Only `person` closes a question."""
+        """Answer the message with this number. Its author gets the answer.
+
+        A question to "human" stays open until somebody replies with `person=True`, which says that a person answers.
+        """
         return await self.send((), text, reply_to=message, person=person, idempotency_key=idempotency_key)
 
     async def ask(
@@ -183,11 +188,12 @@ class InboxCalls(Client):
         A message is marked as read when your loop asks for the next one. So after a crash, an exception
         or a `break`, it comes again, unless you have passed it to `mark_read`.
 
-        `peek` marks nothing. Nor does `after`, which begins behind that message whether it was read or
-        not, or `of`, which reads the inbox of another name.
+        With `peek`, `after` or `of`, nothing is marked as read. `after` begins behind the message with that number,
+        and includes messages that were read. `of` reads the inbox of another name.
 
-        With `lease`, in a worker's job and under `raftboard work`, the inbox has all messages to that item, and
-        those to your name or to all since the attempt began. `mark_read` and `news` take the same argument.
+        A job has an inbox of its own. It has all messages to the job's item, and those to your name or to all since the
+        attempt began. You get that inbox if you pass `lease`, in a worker's job, and under `raftboard work`.
+        `mark_read` and `news` take `lease` too.
         """
         whose = _job(self._session, lease) if of is None else {"name": of}
         async for message in self._messages("inbox", {"after": after} | whose, wait):

@@ -14,7 +14,7 @@ async def inherited_grant(client: Client, handle: str) -> Object:
     """Rebuild the answer to the worker's claim from variables and reads. Claiming again could grant a new lease."""
     key = setting(None, "KEY")
     rows = (await client._send(get("claims", pattern=key, limit=1)))["claims"]
-    record = rows[0] if rows else {}  # The first heartbeat reports a lease that has ended.
+    record = rows[0] if rows else {}  # Without a row the lease has ended, which the first heartbeat will report.
     needs = setting(None, "NEEDS_FILE")
     grant = {
         "outcome": "ok",
@@ -35,7 +35,9 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         grant["input_gaps"] = (await client._send(get(f"keys/{key}"))).get("input_gaps")
     if "retried" in record:
         grant["retried"] = record["retried"]
-    if "retries" in record:  # After a first failure, the client's delay and the board's pause are both 1 s.
+    # The client must know whether the board chooses the pause after a failure. It asks only if the item has failed
+    # before, because after a first failure the client's delay and the board's pause are both 1 s.
+    if "retries" in record:
         grant["retry_for_ms"] = await _retry_for_ms(client, record.get("running", {}).get("process", {}))
     return grant | await _input(client, key) if record.get("posted") else grant
 
@@ -64,7 +66,7 @@ def _need(line: str) -> Object:
 
 
 async def _input(client: Client, key: str) -> Object:
-    """The input is the newest version that no holder wrote."""
+    """Read the item's input, which is the newest version that no holder wrote. A holder's version has a generation."""
     before = None
     while True:
         page = await client._send(get(f"history/{key}", before_version=before, limit=8))

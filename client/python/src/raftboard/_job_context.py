@@ -21,7 +21,10 @@ from ._step_ledger import enclosing_calls
 
 @dataclass(eq=False, kw_only=True)
 class _HeldOrigin(Origin):
-    """An item whose lease this process holds. Other origins come from the variables of `raftboard work`."""
+    """An item whose lease this process holds.
+
+    An Origin is an item that some code works on. The other origins come from the variables of `raftboard work`.
+    """
 
     hold: Hold
 
@@ -39,8 +42,9 @@ def writes_for(hold: Hold, *, alone: bool) -> AbstractContextManager[None]:
 def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     """Like `writes_for`, for the leases of a claim.
 
-    Of several items, the one with the least trigger depth counts, as it does on the board. Otherwise an item's writes
-    would count as deeper only because it shared a batch with a deeper item.
+    If there are several items, the calls count as work on the one with the least depth, as they do on the board. The
+    depth is how many triggers in a row have led to an item. With another choice, an item's writes would count as
+    deeper only because it shared a batch with a deeper item.
     """
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
     if not hold:
@@ -74,7 +78,7 @@ _submitter: ContextVar[PlaceInJob] = ContextVar("raftboard_submitter", default=_
 
 
 def place_of_caller() -> PlaceInJob:
-    """A caller without an item of its own continues the code that submitted its function."""
+    """Return where the caller runs. In a thread pool, a function has the place of the code that submitted it."""
     steps = tuple(call.name.text for call in enclosing_calls.get())
     if origins := own_origins():
         return PlaceInJob(origins, steps, *_graph_task())

@@ -1,4 +1,7 @@
-"""Names a job's calls of `post_to`, so that the board gives its next attempt the same items instead of new ones."""
+"""Gives each of a job's calls of `post_to` a name that is the same in every attempt.
+
+When a later attempt repeats a call, the board recognizes the name, and returns the same item instead of a new one.
+"""
 
 import hashlib
 import json
@@ -23,7 +26,8 @@ from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
 
-_OWN_CHECKPOINT = "*"  # Sent in place of a step's name, if later runs may skip the post but no step can be named.
+# A post sends this in place of its enclosing step's name if a later run may skip the post, but no step's name is known.
+_OWN_CHECKPOINT = "*"
 _LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
 
 
@@ -49,7 +53,8 @@ def lease_of_job(session: Session) -> str | None:
     """Return the handle of the item that the caller works on."""
     board = session.config.board, session.incarnation
     origins = list(origins_on(*board, place_of_caller().origins))
-    # A forked process has the context of the job that started it, but in a pool it serves later jobs too.
+    # Only an item of this very process counts. A forked process inherits the context of the job that started it,
+    # but in a process pool it serves later jobs too.
     origin = next((origin for origin in origins if origin.pid == os.getpid()), None)
     if not origin:
         may_serve_job = origins or threading.current_thread() is not threading.main_thread()
@@ -101,7 +106,8 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
     call, failed = object(), True
     try:
         await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
-        # The board accepts the repeated post of a job that has waited only if it names the item, also from a pool.
+        # If a job has waited and runs again, the board accepts its repeated post only if the request says which item
+        # the job works on. A function in a thread pool has no item of its own, so it is given the lease's item here.
         must_name_item = not own_origins() and _has_waited(hold)
         with writes_for(hold, alone=True) if must_name_item else nullcontext():
             yield
@@ -131,7 +137,7 @@ def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
 
 
 def was_ended_by_job(handle: str | None) -> bool:
-    """Tell a lease that the caller's own job has ended from one that the board has taken away."""
+    """Whether the caller's own job has ended this lease, as opposed to the board having taken it away."""
     holds = filter(None, map(hold_of, place_of_caller().origins))
     return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
 
@@ -154,11 +160,14 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     place = place_of_caller()
     files = sorted((file["name"], file["sha256"]) for file in body.get("attachments", ()))
     lists = {name: sorted(body.get(name) or ()) for name in ("needs", "after")}
+    # The delay may differ between attempts, so it is no part of the name.
     lasting = decode(encode(body | lists | {"delay_ms": None, "attachments": files}))
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
-    counted = f"{digest}/{place.graph_run}"  # After an interrupt, a node runs again and repeats its posts.
+    # Each run of a graph numbers its calls anew, because after an interrupt a node runs again and repeats its posts.
+    counted = f"{digest}/{place.graph_run}"
     holds = filter(None, map(hold_of, place.origins))
+    # If only this process uses the lease, a counter in memory is enough.
     for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:

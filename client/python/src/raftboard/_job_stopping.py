@@ -17,7 +17,7 @@ from ._engine import T, log, now
 from ._origin import carried_over
 from ._session import Session
 
-GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
+GRACE = 1.0  # How long a blocking job has to notice that its lease is lost, before the worker goes on without it.
 CLOCK_TICK = time.get_clock_info("monotonic").resolution  # A timer may run so much too early: 16 ms on Windows.
 
 
@@ -70,7 +70,8 @@ class _JobThread(threading.Thread):
     def interrupt(self, kind: type[BaseException]) -> None:
         """Raise an exception in the job, which would otherwise go on while another worker has its item.
 
-        The job gets it once its current call returns. Only CPython can do this; elsewhere it finds its lease lost.
+        The job gets the exception once its current call returns. Only CPython can do this. In other interpreters, the
+        job only finds that its lease is lost.
         """
         with suppress(ImportError, AttributeError):
             import ctypes
@@ -83,7 +84,7 @@ class _JobThread(threading.Thread):
 
 
 class JobThreads:
-    """Runs blocking jobs. Python cannot interrupt a call in a thread, so one that does not stop is left behind."""
+    """Runs blocking jobs in threads. Python cannot interrupt a call, so a thread that does not stop is left behind."""
 
     def __init__(self, interrupt: bool) -> None:
         self._interrupt = interrupt
@@ -92,9 +93,13 @@ class JobThreads:
         self._closed = False
 
     def run(self, job: Callable[[], T], hold: Held) -> T:
-        """Run a job in another thread and return its result. Raise TimeoutError if it had to be interrupted or left."""
+        """Run a job in another thread and return its result.
+
+        Raise TimeoutError if the job had to be interrupted, or if its thread was left behind.
+        """
         outcome: Future[T] = Future()
-        news: queue.SimpleQueue[object] = queue.SimpleQueue()  # Ctrl-C could leave the lock of an Event held.
+        # This queue only wakes the waits below. An Event would not do, because Ctrl-C could leave its lock held.
+        news: queue.SimpleQueue[object] = queue.SimpleQueue()
 
         def call() -> None:
             try:
@@ -111,6 +116,7 @@ class JobThreads:
             while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
                 with suppress(queue.Empty):
                     news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.
+            # If the job still runs now, it has been halted or has reached its time limit.
             if interrupted := self._interrupt and not outcome.done():
                 thread.interrupt(Interrupted)
             deadline = now() + GRACE
@@ -134,7 +140,8 @@ class JobThreads:
             thread.jobs.put(None)
             raise TimeoutError("the worker has interrupted the job") from outcome.exception()
         self._idle.put(thread)
-        if self._closed:  # A second Ctrl-C ends `work` before its jobs.
+        # A second Ctrl-C ends `work` before its jobs, so `close` may have run already. Then this thread must end too.
+        if self._closed:
             self.close()
         return outcome.result()
 

@@ -1,8 +1,9 @@
 """Makes a worker's job an agent of its own, with its own locks, inbox and views of shared files.
 
 The board keeps leases in a *loop*, which is one client's session on the board. The job acts in the loop that holds its
-items, so the board binds its locks and messages to them. A request chooses that loop by sending the loop's nonce as its
-agent's name. Once a job has acted in a loop, the worker closes it and opens a new one for the next job.
+items, so the board binds its locks and messages to those items. A loop is opened under a random name, its *nonce*, and
+a request chooses the loop by sending that nonce as its agent's name. Once a job has acted in a loop, the worker closes
+the loop and opens a new one for the next job.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,16 +24,22 @@ from ._session import Session
 class _AgentInLoop:
     claim: Claim
     began_rev: int  # The newest revision that the client had seen when the job began.
-    news_rev: int = 0  # The job has had the news up to here. The board keeps only one such position for each name.
+    # The job has seen the news up to this revision. The client keeps it, since the board keeps only one for each name.
+    news_rev: int = 0
 
     async def news_position(self) -> int:
-        """Return the revision after which news is fresh. Another job may have moved the name's position meanwhile."""
+        """Return the revision after which news is fresh for this job.
+
+        At first that is the board's position for the name, but no later than the job's start. Another job with the
+        same name may have advanced the board's position since then.
+        """
         return self.news_rev or min(self.began_rev, int((await self.claim.session.send(get("news")))["after_rev"]))
 
     async def send(self, request: Request) -> Object:
         self.claim.was_agent = True
         for hold in self.claim.holds:
-            hold.steps.knows_all = False  # A tool can end the item.
+            # A tool can end the item, so a step can no longer skip the read which checks that the lease holds.
+            hold.steps.knows_all = False
         # A view tells the jobs of one name apart only by the id of their loop.
         query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
         request, send, answer = replace(request, job_agent=self.claim.nonce, query=query), self.claim.session.send, {}
@@ -41,6 +48,8 @@ class _AgentInLoop:
                 return (answer := await send(replace(request, query=query | {"news_rev": await self.news_position()})))
             except Error as error:
                 answer = error.json  # A tool's refusal has news too.
+                # An error with a text is the tool's own. If an older node only lacks news_rev, the request is sent
+                # again below without it.
                 if "text" in answer or not _features.JOB_NEWS.is_missing(error):
                     raise
             finally:
@@ -52,8 +61,9 @@ class _AgentInLoop:
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
     """Give the leases an agent while their job runs.
 
-    The job's calls stay those of the client if that has named an agent, or is not strict and runs only one job at a
-    time.
+    In two cases the job's calls are still made as the client's own agent, unless they are passed the lease. One is a
+    client that was given an `agent` or a `parent_agent`. The other is a client that is not strict, and runs only one
+    job at a time.
     """
     session = claim.session
     acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
@@ -74,6 +84,6 @@ def separate_job(session: Session) -> Hold | None:
         if hold.session is session and hold.slot is not None:
             has_job_ended = hold.separate and not hold.agent
             if has_job_ended and hold.halt() and (loss := hold.loss()):
-                raise loss  # The worker has left this thread behind.
+                raise loss  # The job was halted and did not stop, so the worker has left this thread behind.
             return hold if hold.agent and hold.separate else None
     return None

@@ -31,7 +31,7 @@ MAX_POSTPONEMENT = 3600.0
 
 
 class Outage:
-    """Adds up the time that a worker has lost since files last moved.
+    """Adds up the time that a worker has wasted on failed transfers since a transfer last succeeded.
 
     Items with files are delayed for twice that time, so that they do not starve the other items.
     """
@@ -48,7 +48,7 @@ class Outage:
 
 
 class JobTransfer(Transfer):
-    """A transfer for a job. It ends when the lease does, and repeats a failed request until its patience runs out."""
+    """A transfer of a job's files. It ends when the lease does, and repeats failed requests for `patience.seconds`."""
 
     def __init__(self, hold: Hold, run: Runner, progress: Progress | None, patience: Patience) -> None:
         super().__init__(hold.session, run, progress)
@@ -127,8 +127,8 @@ class JobTransfer(Transfer):
 class OutputTransfer(JobTransfer):
     """Uploads the outputs of a job that has succeeded.
 
-    The work is paid for, so this goes on until the board itself says that the lease is lost. A worker also waits out a
-    fault for as long as further jobs would only be wasted.
+    The work is paid for, so the upload goes on until the board itself says that the lease is lost. A worker also waits
+    for the end of a fault if any further job would only be wasted meanwhile.
     """
 
     _told = False
@@ -137,6 +137,7 @@ class OutputTransfer(JobTransfer):
         hold = self._hold
         if loss := hold.final_loss():
             raise loss
+        # By this client's clock the lease has expired, but the board may still hold it. A renewal finds out.
         if hold.loss() and now() - hold.renewed > hold.ttl / 3:
             await self._renew()
 
@@ -157,8 +158,11 @@ class OutputTransfer(JobTransfer):
         elif has_wrong_store(error):
             waits = True  # Even with until_empty, which must outlast a move of the store.
         elif holds_up_files(error):
+            # The store is down or full. `sweep` tells whether this machine has run out of room to keep outputs.
+            # With until_empty, the worker waits only for a store that is down.
             waits = (not worker.until_empty or error.code == "store_unavailable") and await in_thread(sweep)
         else:
+            # If a renewal fails too, the whole cluster is out of reach, so the worker could do nothing else.
             waits = not await self._renew()
         if waits and not self._told:
             self._told = True
@@ -211,6 +215,7 @@ async def store_outputs(
         return {}
     space.sent, space.unstored, checked = True, None, False
     try:
+        # Listing the output directory on its own first shows whether a ValueError is about the job's outputs.
         await run.compute(find, (), space.outputs)
         checked = True
         files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
@@ -222,7 +227,8 @@ async def store_outputs(
         elif isinstance(error, ValueError) and not checked:
             hold.unfit_files = error
         if space.outputs and hold.halt() != "cancelled":
-            _keep_outputs(hold, space.outputs, {} if attach else completion)  # The files of `attach` may change.
+            # The files of `attach` are not kept, and may change. So in that case no completion is saved for reuse.
+            _keep_outputs(hold, space.outputs, {} if attach else completion)
             await _note_after(hold, run, error)
         raise
     return {"attachments": references(files)} if files else {}
@@ -245,6 +251,7 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
         space.unstored, hold.attempt_log.keeps_output = (place, completion), True
         hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
+        # `raftboard work` has started this process, and owns the directory. Leave it the completion in a file.
         result = base64.b64encode(encode(completion["result"])).decode()
         (outputs / COMPLETION).write_bytes(encode(completion | {"result": result, "sizes": sizes_in(outputs)}))
         space.left_to_worker = True
@@ -255,7 +262,8 @@ async def _note_after(hold: Hold, run: Runner, cause: BaseException) -> None:
     if hold.workspace.unstored and isinstance(cause, Exception) and not hold.loss():
         with suppress(Error):
             after = await run(_after_of(hold))
-            hold.workspace.unstored[0].after = [] if hold.loss() else after  # A free item may have been edited.
+            # If the lease was lost meanwhile, somebody may have edited the list since the job ran. So it is not saved.
+            hold.workspace.unstored[0].after = [] if hold.loss() else after
 
 
 async def _after_of(hold: Hold) -> list[str]:
@@ -264,7 +272,7 @@ async def _after_of(hold: Hold) -> list[str]:
 
 
 async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object] | None:
-    """Return the output of an earlier attempt on this machine with its completion, if it can stand for this one."""
+    """Return the output and completion that an earlier attempt has kept on this machine, if they are still valid."""
     if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_output_of(hold)).find)):
         return None
     try:
@@ -277,11 +285,11 @@ async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object]
 
 
 async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
-    """Whether an output is outdated by changes that a grant does not show."""
+    """Whether a kept output is outdated by a change of the prerequisites that the claim's answer does not show."""
     send, generation = hold.session.send, record["made_in"]
     if (patterns := await _after_of(hold)) != record["after"]:
         return True
-    # Of a need without a result, only the time tells that it was done again.
+    # A prerequisite without a result has no version to compare. Only the time of its end shows that it ran again.
     patterns += [need["key"] for need in hold.grant.get("needs", ()) if not need.get("result_ref")]
     if not patterns:
         return False
@@ -299,7 +307,7 @@ async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
 
 
 async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
-    """Store what a failed job has left in its output directory, or say how to."""
+    """Store the files that a failed job has left in its output directory. If that is not `wanted`, log how to ask."""
     outputs, logger = hold.workspace.outputs, hold.attempt_log.logger
     if not outputs or hold.workspace.sent or not any(path.is_file() for path in outputs.rglob("*")):
         return

@@ -80,10 +80,10 @@ class KeptOutput:
         self._grant, self._place = grant, root() / _hash([board, grant["key"]])
         self.files = self._place / "files"
         self.after: list[str] = []  # The item's `after` list, if the cluster could be asked for it.
-        self.refused: dict[str, int] = {}  # The sizes of the files when they could not be stored.
+        self.refused: dict[str, int] = {}  # The size of each file at the moment when the upload failed.
         needs = [[need["key"], need.get("result_ref")] for need in grant.get("needs", ())]
         version = grant.get("posted_version") or grant.get("version")
-        # It changes when the item's input, its note or a prerequisite's result does.
+        # This hash changes when the item's input, the note of a retry or a prerequisite's result changes.
         self._task = _hash([version, grant.get("retried", {}).get("note", ""), needs])
 
     def keep(self, outputs: Path, completion: Object) -> None:
@@ -95,7 +95,9 @@ class KeptOutput:
         self._place.mkdir()
         sizes = sizes_in(outputs)
         if sizes.keys() != self.refused.keys() or any(sizes[name] < size for name, size in self.refused.items()):
-            completion = {}  # The job has changed its files since. Only a log may grow.
+            # A file was added, removed or shortened since the upload failed, so the output no longer matches the
+            # result. A file may grow, because it may be a log.
+            completion = {}
         outputs = outputs.parent.resolve() / outputs.name
         # Links within the outputs become relative, so that they survive the move.
         for link in [] if outputs.is_symlink() else list(outputs.rglob("*")):
@@ -130,11 +132,14 @@ class KeptOutput:
                 return None
             if record["task"] != self._task or record["listing"] != _hash(sizes_in(self.files)):
                 return None
+            # Go back through the earlier attempts. The output is outdated if the item was completed, cancelled or
+            # taken away by force after the attempt in the record.
             for attempt in self._grant["previous"]:
                 if attempt["ended_by"] in ("completed", "cancelled", "forced"):
                     break
                 if attempt["generation"] == record["generation"]:
-                    self._write(record)  # It now names this attempt, since an item lists only its last few.
+                    # Save this attempt's generation in the record, because an item lists only its last few attempts.
+                    self._write(record)
                     return record
         return None
 

@@ -84,9 +84,9 @@ class KeyCalls(Client):
     ) -> Result:
         """Create a key, or replace the version that you read. Anything else raises Conflict.
 
-        With a handle in `lease`, the write happens only while you hold that lease. With one in
-        `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of
-        files and directories, or what `upload` has returned, which also explains `progress`.
+        With a lease's handle in `lease`, the write happens only while you hold that lease. With a handle in
+        `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of files and
+        directories, or what `upload` has returned. See `upload` for `progress`.
         """
         query = dict(
             if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
@@ -126,7 +126,7 @@ class KeyCalls(Client):
     async def delete(
         self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None
     ) -> Result:
-        """Delete a key. A shared key needs the version that you read. Another one raises Conflict."""
+        """Delete a key. For a shared key, pass the version that you read. Any other version raises Conflict."""
         query = dict(if_version=if_version, lease=lease)
         answer = await self._send(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
         return self._checked(answer, delete_hint(key) if answer["outcome"] == "conflict" else "")
@@ -176,7 +176,7 @@ class KeyCalls(Client):
         again, up to three times, so `change` may run four times. It reports the fourth conflict to the
         orchestrator and raises Conflict. The result has the new `value`. The key keeps its files.
 
-        If `change` returns None, a strict board writes nothing and raises TypeError. Another warns and stores None.
+        If `change` returns None, a strict board writes nothing and raises TypeError. Other boards warn and store None.
         """
         async with taking_turns(self._config.board, key, self._run):
             for conflicts in range(MUTATE_ATTEMPTS):
@@ -209,7 +209,7 @@ class KeyCalls(Client):
         return checked(dict(result.json), self._raises, hint)
 
     def _report_none_result(self, key: str) -> None:
-        """A function that changes its argument in place, as list.append does, returns None."""
+        """Raise or warn because `change` returned None, as a function like list.append does that works in place."""
         message = (
             f"the function given to mutate returned None, which erases the value of {key}: return the new value, "
             f"as in `lambda old: [*old, new]`, or store None with board.set({key!r}, None, if_version=...)"
@@ -219,7 +219,11 @@ class KeyCalls(Client):
         log.warning("%s", message)
 
     async def _set_with_files(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
-        """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""
+        """Set a value, and attach the files of the version that it replaces.
+
+        Below feature level 5, the board wants proof of an upload even for those files. They are then downloaded and
+        uploaded again.
+        """
         try:
             return await self.set(key, value, if_version=version, attach=files)
         except NotFound as error:

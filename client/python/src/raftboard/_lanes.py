@@ -14,7 +14,7 @@ class Lane:
         self.name = f"lane:{secrets.token_hex(12)}:"
         self.counter = 0
         self.crowded = False  # The board has many lanes, and has asked the client to free this one when it closes.
-        self.unanswered = False  # A request may still arrive, and only the lane's record stops it.
+        self.unanswered = False  # A request may still reach the board, which needs the lane's record to refuse it.
 
     def next_key(self) -> str:
         self.counter += 1

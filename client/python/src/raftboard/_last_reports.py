@@ -15,8 +15,9 @@ async def send_with_reports(
 ) -> Object:
     """Send a request that ends leases, with each attempt's last report added to its part of the body.
 
-    `bodies` has the log and the JSON object of each ending, and `join` makes the request's body from such objects. The
-    reporter later sends the reports that did not get through in this way.
+    A report has an attempt's new output, progress and counts. `bodies` has a pair for each lease: the attempt's log,
+    and the JSON object that ends the lease. `join` makes the request's body from such objects. If a report does not get
+    through in this way, the session's reporter sends it later.
     """
     reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
     if not reports:
@@ -26,6 +27,8 @@ async def send_with_reports(
         starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
         return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
 
+    # If a node refuses the body, the session calls this for the next one to try. First the reports lose the member
+    # `rising`, which older nodes lack. After that, the reports are left out altogether.
     def plainer(refusal: Error) -> bytes:
         if session.reporter.drop_rising(reports, refusal):
             return with_reports()
@@ -34,7 +37,8 @@ async def send_with_reports(
 
     if len(body := with_reports()) > MAX_BODY_BYTES:
         return await session.send(request)
-    # An earlier report that is still on its way could put older counts back, so these are sent once more.
+    # An earlier report that is still on its way could overwrite the counts with older ones. So the new report of such
+    # an attempt does not count as delivered, and the reporter sends it once more.
     in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
     answer = await session.send(replace(request, body=body, plainer=plainer))
     in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}

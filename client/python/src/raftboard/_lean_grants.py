@@ -1,7 +1,7 @@
 """Reads the compact answer to a claim, which the header Raftboard-Lean-Grants asks for.
 
-It begins with the handles of the leases, so that the client can renew them while large inputs still arrive. It also
-leaves out a `value` that equals the `input`. Older nodes ignore the header.
+That answer begins with the handles of the leases, so that the client can renew them while large inputs still arrive.
+It also leaves out an item's `value` if that equals its `input`. Older nodes ignore the header.
 """
 
 import re
@@ -16,7 +16,10 @@ def announced_leases(start: bytes) -> Object | None:
 
 
 def restore_values(answer: Object, body: bytes) -> None:
-    """Give each grant its `value` back. It is decoded anew, so that a job that changes its input does not change it."""
+    """Put back each `value` that the node has left out because it equals the `input`.
+
+    The body is decoded a second time for that, so that a job which changes its input does not change the value too.
+    """
     if answer.pop("renew", None):
         for grant, copy in zip(_grants(answer), _grants(decode(body)), strict=True):
             if grant.pop("value_is_input", False):

@@ -77,7 +77,8 @@ class Grant(Observed, Guiding):
 
 
 class ItemGrant(Grant):
-    if not TYPE_CHECKING:  # A type checker should report this mistake too.
+    # The following method only explains a common mistake. A type checker must not see it, or it would accept that.
+    if not TYPE_CHECKING:
 
         def __getitem__(self, name):
             raise TypeError(f"a job gets a lease, not the item's value: write `lease.input[{name!r}]`")
@@ -85,7 +86,9 @@ class ItemGrant(Grant):
     @property
     def json(self) -> Object:
         """All that the node sent."""
-        if self._hold:  # Whoever has the handle can store steps too.
+        # The JSON has the lease's handle, with which another process could store steps. So from now on this client
+        # cannot assume that it knows all stored steps.
+        if self._hold:
             self._hold.steps.knows_all = False
         answer: Object = answer_of(self)
         return answer
@@ -129,7 +132,10 @@ class ItemGrant(Grant):
 
     @property
     def output_dir(self) -> Path:
-        """A directory whose files are attached to the result. Like `input_dir`, it goes with the job or block."""
+        """A directory whose files are attached to the result.
+
+        Like `input_dir`, it is removed when the job or the `with` block ends.
+        """
         space = self._held.workspace
         space.outputs = space.outputs or space.directory("out")
         return space.outputs
@@ -196,8 +202,9 @@ class ItemGrant(Grant):
     def progress(self, text: str | float | Mapping[str, object] | None = None, /, **counts: float | None) -> None:
         """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
 
-        Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
-        Report what a call has cost with `add` instead. A number or a dict in place of the text is shown as text.
+        Counts are totals of this attempt, so repeating a call adds nothing. An item has at most 16 names of counts.
+        A count of None is left out. To report what a call has cost, use `add` instead. A number or a dict in place of
+        the text is shown as text.
         """
         # A dict may hold costs that the caller means to count against a budget.
         if isinstance(text, Mapping) and self._held.steps.is_first_time((set_totals, "")):
@@ -208,7 +215,7 @@ class ItemGrant(Grant):
         """Add what one call has cost, as in `add(usd=0.02, tokens=1200)`. This never waits, so it needs no `await`.
 
         Call it inside the step that makes the call. The amount then counts once, also if the step fails, and the board
-        never keeps the step's result without it. An item has at most 16 names. None adds nothing.
+        never keeps the step's result without it. An item has at most 16 names of counts. None adds nothing.
         """
         with self._held.attempt_log.noting_refusal():
             if unnamed:
@@ -220,7 +227,8 @@ class ItemGrant(Grant):
         """The whole answer to the claim. A refused claim and an adopted lease have none, so this raises for them."""
         answer: Object = answer_of(self)
         is_whole_grant = self._hold and "attempt" in answer
-        if not is_whole_grant and self.handle:  # After a refusal, `handle` raises the right error.
+        # If the claim was refused, reading `handle` raises the error for that. Otherwise the lease is an adopted one.
+        if not is_whole_grant and self.handle:
             raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
         return answer
 
@@ -304,8 +312,9 @@ class AsyncLease(ItemGrant, AsyncGrant):
         `returns=ChatCompletion` or `returns=list[Plan]`. AsyncLease awaits an awaitable result.
         Give each step its own name, as in `step(f"page-{n}", fetch, n)`.
 
-        Under `connect`, a result that would come back changed parks the item, and so does a name that has already
-        returned in this attempt, even if you catch the error. Other clients warn, and go on with the stored value.
+        On a board from `connect`, two mistakes park the item even if you catch the error: a result that would come
+        back changed, and a name whose step has already returned in this attempt. Other boards only warn, and go on
+        with the stored value.
         If the job fails, its running steps get up to a minute to finish.
 
         An exception stores nothing. Storing waits through an outage, and for room on a full board. If a result
@@ -341,7 +350,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         await run_sleep(self._held, self._run, name, seconds)
 
     async def download(self, directory: File | None = None, *, progress: Progress | None = None) -> Path:
-        """Fetch the files of `input_dir`, or put them into a directory that stays. Return the directory."""
+        """Download the item's files to `input_dir`, or to a `directory` that stays afterwards. Return the directory."""
         space = self._held.workspace
         target = (space.inputs or space.directory("in")) if directory is None else Path(directory)
         with excusing_full_disk([self._held]):
@@ -365,7 +374,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """Mark the item as done, and store the result under its key or under `results_key`.
 
         The result gets the files in `output_dir`, and those of `attach` as in `set`.
-        Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
+        Under `work --git`, the answer has `offered` set, and the item is done once your changes are on the branch.
         """
         self._held.gate.raise_if_suspended()
         refuse_unfinished_waits(self._held)
@@ -416,6 +425,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
                 request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
                 return await self._finish(request, "postponed")
         path, shown = f"claims/{self.handle}/release", self._held.attempt_log.line(reason) if reason else None
+        # A worker's max_attempts is meant only for failures, so it must not park an item that is released.
         if self._held.worker_limit and not refund:
             with _features.IGNORE_CLAIM_LIMIT.unless_missing():
                 return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")

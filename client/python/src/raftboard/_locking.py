@@ -13,6 +13,7 @@ from ._records import Object, millis
 from ._request import post
 from ._session import Session
 
+# The board releases a lock only if its generation is not above the given one. This number covers every lock.
 ANY_GENERATION = 2**63
 
 
@@ -35,7 +36,10 @@ class LockHold(Hold):
         self.expires = sent + self._lifetime(answer)
 
     def _lifetime(self, renewal: Object) -> float:
-        """A lock for an item lives as long as that lease, which its own heartbeats do not renew."""
+        """Return for how long the lock lives from now on, and note its ttl.
+
+        A lock for an item lives as long as the item's lease. The lock's own heartbeats do not renew that lease.
+        """
         if self._item:
             return math.inf
         self.ttl = _least_left(renewal) / 1000
@@ -56,7 +60,7 @@ class LockHold(Hold):
     async def _follow(self, item: Hold) -> None:
         """Stop renewing the lock when its item's lease ends."""
         await item.over.wait()
-        if item.ended == "detached":  # Somebody else renews it now.
+        if item.ended == "detached":  # Somebody else renews the item's lease now.
             self._item, self.expires = None, item.expires
         else:
             await super().stop()
@@ -68,7 +72,9 @@ class LockHold(Hold):
 
     async def refused(self, error: LeaseLost) -> None:
         await super().refused(error)
-        self.ended_elsewhere = ""  # Whoever has unlocked the paths, the block went on without them.
+        # The base class excuses a lease that its holder has released by other means. For a lock that is still a loss,
+        # because the block went on without the paths.
+        self.ended_elsewhere = ""
 
     async def notice(self, ending: Object) -> None:
         message = f"the lock on {ending['path']!r} has ended: {ending['cause']}"
@@ -94,9 +100,9 @@ class LockClaim(Claim):
         await self._unlock(hold, [row["path"] for row in hold.grant["locks"]])
 
     async def _unlock(self, hold: Hold, paths: list[str]) -> None:
-        """Release the paths by name.
+        """Release the paths by name, and raise LeaseLost if some of them were no longer held.
 
-        A retry then gets the first answer, whose count shows whether they were still held.
+        The answer counts the paths that it has unlocked. A retry of the request gets that same first answer.
         """
         answer = await self.session.send(post(f"locks/{hold.grant['lock']}/release", paths=paths))
         if answer["unlocked"] < len(set(paths)):
@@ -118,7 +124,7 @@ class ItemLockClaim(LockClaim):
         super().__init__(session, paths, lease=lease)
         self.lease, self.item = lease, item
         self._counted: set[tuple[str, str]] = set()
-        self._may_be_granted = False  # A wait has ended without an answer.
+        self._may_be_granted = False  # A wait has ended without an answer, so the board may have granted the paths.
 
     def find_item(self) -> None:
         self.item = self.item or next(
@@ -136,7 +142,11 @@ class ItemLockClaim(LockClaim):
         return error.code == "limit_waits"  # Another try cannot bring back a lost item.
 
     async def _wait(self, wait: float) -> None:
-        """The item's loop cannot be closed to end the wait. The node ends it when the connection closes."""
+        """Wait for the paths.
+
+        Other claims end a wait by closing their loop, but this loop also holds the item. Here the node ends the wait
+        when the connection closes.
+        """
         self._may_be_granted = True
         try:
             async with asyncio.timeout(wait + PARTING_TIME):

@@ -19,7 +19,7 @@ from ._strict_locks import LEFT_OUT
 
 @dataclass(frozen=True, kw_only=True)
 class Unlocked(Record):
-    """What `unlock` did. It is false if it ended no lock. `held_by_others` lists the first few that it left."""
+    """What `unlock` did. It is false if it ended no lock. `held_by_others` has the first few locks that stay."""
 
     count: int
     held_by_others: list[PathLock] = field(hash=False)
@@ -38,9 +38,9 @@ class LockCalls(Client):
         Paths are relative to the repository's top, and a directory covers what is below it. If the program
         runs in a Git work tree, a symbolic link there is locked together with its target.
 
-        If you leave `wait` out, it waits until the paths are free, and logs for whom. With `wait`, even 0,
-        it raises NotGranted after so many seconds. Inside another lock's block the default is 60, which ends a
-        deadlock. `wait=math.inf` waits without end on any board.
+        If you leave `wait` out, the call waits until the paths are free, and logs who is in the way. If you pass
+        `wait`, even as 0, it raises NotGranted after so many seconds. Inside another lock's block the default is 60,
+        which ends a deadlock. `wait=math.inf` waits without end, also on a board that is not strict.
         A lock that is lost during the block is logged at once, and leaving the block raises LeaseLost.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
@@ -60,8 +60,8 @@ class LockCalls(Client):
     async def unlock(self, paths: Paths, *, force: bool = False) -> Unlocked:
         """End all locks that your name holds on and below these paths, in whichever process. "." covers all.
 
-        A block unlocks its own paths, so this is for those of a program that has crashed. `force` also
-        ends the locks of others, and takes the role orchestrator or operator. Without it, those raise Refused.
+        A block unlocks its own paths, so this is for the locks of a program that has crashed. `force` also ends the
+        locks of others, and needs the role orchestrator or operator. Without `force`, a lock of another raises Refused.
         """
         request, count = post("locks/release", paths=path_list(paths), force=force), 0
         while True:
@@ -82,7 +82,10 @@ class LockCalls(Client):
     async def locks(
         self, *paths: str | PurePath, holder: str | None = None, waiting: bool = False
     ) -> AsyncIterator[PathLock]:
-        """Iterate over all locks, or those on, above or below some paths. `waiting` gives the line instead."""
+        """Iterate over all locks, or those on, above or below some paths.
+
+        With `waiting`, iterate over the requests that wait for a lock instead.
+        """
         request = get("locks", path=path_list(paths), holder=holder)
         with _features.PATH_LOCKS.required():
             async for row in self._rows(request, "waiting" if waiting else "locks"):

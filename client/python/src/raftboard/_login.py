@@ -30,7 +30,7 @@ class Login:
 
 
 def parse_login(text: str) -> Login:
-    """No error repeats the text, since it is a secret."""
+    """Decode a login string. No error repeats the text, since it is a secret."""
     text = _clean(text)
     source = "`raftboard invite NAME`"
     if text.startswith(JOIN_PREFIX):
@@ -43,6 +43,8 @@ def parse_login(text: str) -> Login:
         raise ValueError(f"this is no login string: give all that {source} printed, from {PREFIX} on")
     damaged = ValueError(f"the login string is cut short or altered: copy it again, or get a new one with {source}")
     raw = _decode(text.removeprefix(PREFIX))
+    # The body has one byte for the version, the 32 bytes of the pin, and then a text with three parts between spaces.
+    # The first part is the token, and the second is the endpoints.
     body, checksum = raw[:-_CHECKSUM_BYTES], raw[-_CHECKSUM_BYTES:]
     if not body or checksum != hashlib.sha256(PREFIX.encode() + body).digest()[:_CHECKSUM_BYTES]:
         raise damaged
@@ -62,7 +64,7 @@ def _clean(text: str) -> str:
 
 
 def _decode(encoded: str) -> bytes:
-    """Return nothing for a text with stray characters or bits, which the decoder would pass over."""
+    """Decode base64. Return b"" if the text has stray characters or bits, which Python's decoder would ignore."""
     try:
         raw = base64.urlsafe_b64decode(encoded + "==")
     except ValueError:

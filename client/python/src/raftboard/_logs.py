@@ -84,7 +84,10 @@ class Log(Record):
 
 class LogCalls(Client):
     async def logs(self, key: str, *, attempt: int | None = None) -> Log:
-        """Read the attempts at an item with their hosts, progress and counts, and the log of the newest or of one."""
+        """Read the attempts at an item with their hosts, progress and counts, and the output of one attempt.
+
+        That is the newest attempt, unless `attempt` gives the number of another.
+        """
         return Log.parse(await self._read_attempts(get("logs", key=key, attempt=attempt)))
 
     async def follow_logs(self, key: str, *, attempt: int | None = None) -> AsyncIterator[LogPiece]:
@@ -99,6 +102,7 @@ class LogCalls(Client):
             for piece in page.pieces:
                 yield piece
             later = [row.generation for row in page.attempts if row.generation > page.generation]
+            # A page's `more` says that its attempt has further output. Only after that does the next attempt follow.
             expects_other_attempt = not attempt and (later or page.status in _UNFINISHED)
             if not (page.json["more"] or expects_other_attempt):
                 return
@@ -109,7 +113,8 @@ class LogCalls(Client):
             stdout, stderr = page.json["next_stdout"], page.json["next_stderr"]
             begun = page.generation
             page = await self._next_page(key, generation=begun, from_stdout=stdout, from_stderr=stderr)
-            if not begun and len(page.attempts) > 1:  # The first attempt came and went between two reads.
+            # The item had no attempt at the last read, and has several now. So go back to the oldest.
+            if not begun and len(page.attempts) > 1:
                 page = await self._next_page(key, generation=page.attempts[-1].generation)
 
     async def sums(self, pattern: str) -> dict[str, float]:

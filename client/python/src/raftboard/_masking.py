@@ -16,7 +16,8 @@ _SECRET_NAME = re.compile(
     r"|(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$"
 )
 _PUBLIC_NAME = re.compile(r"(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$")
-# In a connection string or a query. Without quotes, a value may end at a semicolon, or earlier at a space or an &.
+# This finds a secret setting in a connection string or a URL's query. A value without quotes may end at a semicolon, or
+# earlier at a space or an &. Both readings are captured, and both are masked.
 _SECRET_SETTING = re.compile(
     r"(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *"
     r"""(?="([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))"""
@@ -27,7 +28,10 @@ _COLOR = r"\x1b[\[(][0-?]*[@-~]"
 
 
 def secrets_in_environment() -> set[str]:
-    """Each line of a value counts too, because a job may log a private key line by line."""
+    """Return the secrets in environment variables.
+
+    Each line of a value is a secret of its own too, because a job may log a private key line by line.
+    """
     environ = os.environ.copy()
     patterns = environ.get("RAFTBOARD_MASK", "").replace(",", " ").split()
     added = re.compile("|".join(map(re.escape, patterns)).replace(r"\*", ".*"), re.IGNORECASE)
@@ -60,9 +64,10 @@ def _passwords_in(text: str) -> tuple[str, ...]:
 
 
 def masked(text: str, secrets: Collection[str]) -> str:
-    """Find all secrets first, because replacing one would hide another that overlaps it."""
+    """Replace each secret by MASK. All are located first, because replacing one would hide another that overlaps it."""
     present = [re.escape(secret) for secret in secrets if secret and secret in text]
-    if "\x1b" in text:  # Readers drop the colors, which joins the parts of a secret.
+    # Color codes may stand in the middle of a secret. Those who show the log drop them, which makes the secret whole.
+    if "\x1b" in text:
         plain = re.sub(_COLOR, "", text)
         present += [f"(?:{_COLOR})*".join(map(re.escape, secret)) for secret in secrets if secret and secret in plain]
     parts, shown_from = [], 0
@@ -74,7 +79,7 @@ def masked(text: str, secrets: Collection[str]) -> str:
 
 
 def settled(text: str, secrets: Collection[str]) -> int:
-    """Return how much of a text can be masked and sent now.
+    """Return how many characters at the start of a text can be masked and sent now.
 
     The rest is held back, because it is a secret or may become one with the next write.
     """
@@ -82,4 +87,5 @@ def settled(text: str, secrets: Collection[str]) -> int:
         return len(text)
     starts = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
     end = len(text) - max(starts, default=0)
-    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0  # Cut no other secret.
+    # If the cut would fall inside another secret, the two parts would be masked differently. Then nothing is sent yet.
+    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0

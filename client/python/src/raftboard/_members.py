@@ -1,4 +1,7 @@
-"""Follows the cluster while its nodes are replaced. All but the constructor runs on the engine."""
+"""Keeps track of the cluster's nodes, even while they are replaced.
+
+All but the constructor runs on the engine, which is the client's background thread.
+"""
 
 import asyncio
 import contextvars
@@ -13,7 +16,7 @@ from ._engine import backoff
 from ._http import Node, port_of
 from ._node_files import NodeFiles
 
-WATCH_AFTER = 0.5  # A program that ends sooner opens no connection for the watch.
+WATCH_AFTER = 0.5  # The watch for new members starts so late, so that a short program opens no connection for it.
 WATCH_TIME = 25.0
 CONNECT_TIME = 5.0
 PAUSE = 1.0
@@ -22,13 +25,14 @@ PAUSE = 1.0
 class Members:
     """The nodes that calls try: all configured ones, and the learned ones at which the cluster has answered.
 
-    The cluster announces the URLs of its members. Such a learned URL is only a spare until a node fails. It is then
-    checked in the background, so that an address which this machine cannot reach costs a call no time.
+    The cluster announces the URLs of its members. The client keeps such a learned URL as a spare until a node fails.
+    It then checks the spare in the background, so that no call loses time on an address that this machine cannot reach.
     """
 
     def __init__(self, config: Config, credentials: Callable[[], dict[str, str]]) -> None:
         self._config = config
-        self._credentials = weakref.WeakMethod(credentials)  # The watch must end with a client that nobody closes.
+        # The reference is weak, so that the watch ends when a client that nobody has closed is garbage-collected.
+        self._credentials = weakref.WeakMethod(credentials)
         self._files = NodeFiles(config)
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self._cluster_id = ""  # As the first node has told it.
@@ -44,14 +48,16 @@ class Members:
                 self._learn(source, announcement)
         is_watching = self._watch and not self._watch.done()
         if self._cluster_id and not is_watching:
-            # The caller's context may hold its job, and thereby the client.
+            # The task gets an empty context. The caller's context may refer to its job, and so keep the client alive.
             self._watch = asyncio.create_task(self._watch_for_changes(), context=contextvars.Context())
 
     def _learn(self, source: Node, announcement: str | bytes) -> None:
         listed = json.loads(announcement)
         source.members_version = listed["version"]
         own_url = parse_urls([listed["url"]])[0]
-        if port_of(own_url) != port_of(source.url):  # Whoever names a proxy or a tunnel wants calls to go through it.
+        # The node has another port than the one that the client used, so the user has named a proxy or a tunnel.
+        # Calls should keep going through that, so the node's list is ignored.
+        if port_of(own_url) != port_of(source.url):
             return
         self._cluster_id = self._cluster_id or listed["cluster_id"]
         if listed["cluster_id"] != self._cluster_id:
@@ -68,7 +74,7 @@ class Members:
         self._files.save(self._cluster_id, [url.geturl() for url in self._announced])
 
     def move_on(self, failed: Node) -> None:
-        """Put a node that has failed last, and check whether a spare answers."""
+        """Move a failed node to the end of the list, and check whether a spare answers."""
         failed.close_idle()
         failed.dialer.last_way = ""
         if failed in self.nodes:
@@ -93,7 +99,7 @@ class Members:
                 node.keep_idle(await node.connect())
             self.nodes.insert(1, node)
         except OSError:
-            await asyncio.sleep(PAUSE)  # Until then, other failed calls do not check it again.
+            await asyncio.sleep(PAUSE)  # The URL stays in `_checks` meanwhile, so no other call checks it again.
         finally:
             del self._checks[url]
 
@@ -141,7 +147,8 @@ class Members:
         if response.status != 200:
             return False
         self.note(node, response.body)
-        if node.members_version == known:  # A node that is stopping answers at once.
+        # The node may have answered at once without a change, as it does while it stops. Pause before asking again.
+        if node.members_version == known:
             await asyncio.sleep(backoff(1))
         return node.own_url in self._announced
 
@@ -156,7 +163,10 @@ class Members:
 
 
 def usable_urls(config: Config, texts: list[str], *, from_afar: bool) -> list[SplitResult]:
-    """Leave out the URLs that would be less safe than the configured ones, or mean something else on this machine."""
+    """Leave out the URLs that would be less safe than the configured ones, or mean something else on this machine.
+
+    `from_afar` says that the list came from another machine, so a loopback address in it is not this machine's.
+    """
     usable = []
     for text in texts:
         try:

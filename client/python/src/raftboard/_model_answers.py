@@ -8,12 +8,16 @@ from typing import Any
 
 
 def is_answer_class(kind: type) -> bool:
+    # Such a response class is a Pydantic model whose model_construct is replaced by a method named `construct`.
     construct = getattr(kind, "model_construct", None)
     return getattr(construct, "__name__", "") == "construct" and hasattr(kind, "to_dict")
 
 
 def has_shape_of(kind: Any, stored: Any, refusal: Any) -> bool:
-    """Whether JSON that failed validation was still made from this class, and not from a similar one."""
+    """Whether JSON that failed validation was still made from this class, and not from a similar one.
+
+    It must have all required fields, and Pydantic's `refusal` must not be about the field named "type".
+    """
     required = {name for name, field in kind.model_fields.items() if field.is_required()}
     if not (isinstance(stored, dict) and required <= stored.keys()):
         return False
@@ -21,9 +25,10 @@ def has_shape_of(kind: Any, stored: Any, refusal: Any) -> bool:
 
 
 def restore_as_received(value: Any, stored: Any) -> None:
-    """Make the responses in a value as they were received.
+    """Change the response objects inside a value back to the state in which they came from the server.
 
-    The stored JSON has every field, even those that the server left out, and uses their names instead of their aliases.
+    The stored JSON has every field, even those that the server left out. It also has each field under its name, while
+    the class expects the field's alias.
     """
     if isinstance(value, list) and isinstance(stored, list):
         for pair in zip(value, stored, strict=False):

@@ -1,7 +1,7 @@
 """Lets the callers of `mutate` in one process take turns on a key.
 
-This only avoids conflicts, so it is safe to give up on the order. The version that each write names is what keeps the
-value right.
+Taking turns only avoids conflicts. The value stays right even without it, because each write states the version that
+it replaces. So it is safe to let callers go out of turn.
 """
 
 import asyncio
@@ -54,6 +54,7 @@ class _Turn:
         _lines[self.place].turns.append(self)
 
     def leave(self, answered: bool) -> None:
+        # `answered` is False if the caller got no answer from the cluster. That does not count as progress of the line.
         line = _lines.get(self.place)
         if not line or self not in line.turns:
             return
@@ -69,7 +70,8 @@ class _Turn:
 async def taking_turns(board: str, key: str, run: Runner) -> AsyncIterator[None]:
     turn, loop = _Turn((engine(), board, key)), engine().loop
     enclosing = [outer for outer in _enclosing.get() if not outer.ended]
-    if any(outer.place == turn.place for outer in enclosing):  # It would wait for its own caller.
+    # This `mutate` is called from inside another one on the same key. If it took a turn, it would wait for its caller.
+    if any(outer.place == turn.place for outer in enclosing):
         yield
         return
     _enclosing.set((*enclosing, turn))
@@ -79,7 +81,8 @@ async def taking_turns(board: str, key: str, run: Runner) -> AsyncIterator[None]
         await run(turn.begun.wait())
         yield
     except Unavailable:
-        answered = False  # In an outage, the callers must not use up their timeouts one after another.
+        # In an outage, the line must dissolve. Otherwise the callers would use up their timeouts one after another.
+        answered = False
         raise
     finally:
         turn.ended = True

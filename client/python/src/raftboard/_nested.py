@@ -1,4 +1,4 @@
-"""Warns of items and keys that a pattern of one level leaves out."""
+"""Warns if a pattern such as "jobs/*" leaves out nested items or keys, such as "jobs/a/b"."""
 
 import asyncio
 import re
@@ -14,6 +14,8 @@ TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer
 
 
 async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, waits: bool = False) -> None:
+    # `found_any` says that the pattern has matched an item.
+    # `waits` says that the caller is a worker, which will wait for items.
     is_whole_level = pattern.endswith("/*")
     may_mean_folder = session.config.strict and not found_any and not pattern.endswith("**")
     if not (is_whole_level or may_mean_folder):
@@ -29,7 +31,7 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
 
 
 async def warn_of_nested_keys(session: Session, pattern: str) -> None:
-    """In Redis, "*" and "user*" match keys of any depth."""
+    """Warn of nested keys for a pattern such as "*" or "user*", which in Redis would match keys of any depth."""
     if session.config.strict and re.fullmatch(r"[^/*]*\*", pattern):
         await warn_of_keys_below(session, pattern)
 

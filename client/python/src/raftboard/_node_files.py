@@ -1,4 +1,4 @@
-"""Reads and writes the files on this machine that have newer URLs of the cluster's nodes than a client's settings.
+"""Reads and writes local files that list the current URLs of the cluster's nodes, which may differ from the settings.
 
 `raftboard work` keeps one such file for its jobs, and a saved profile has another.
 """
@@ -17,14 +17,15 @@ from ._records import Object
 
 
 class NodeFiles:
-    """A file is used only if the client got its URLs from the same worker or profile.
+    """The files of node URLs that one client may use.
 
-    Others may be another cluster's.
+    The client uses the file of a worker or a profile only if it got its configured URLs from that worker or profile.
+    Any other file may be about another cluster.
     """
 
     def __init__(self, config: Config) -> None:
         self._configured = {url.geturl() for url in config.urls}
-        self._login_id = config.token_cluster
+        self._login_id = config.token_cluster  # The ID that the cluster had when the profile's login was saved.
         self._of_worker: Path | None = None
         self._learned: Path | None = None
 
@@ -73,7 +74,11 @@ class NodeFiles:
 
 
 def _replace(draft: Path, path: Path) -> None:
-    """Windows refuses while another process reads the file, and all workers of a machine learn of a node together."""
+    """Replace a file, with a few tries.
+
+    Windows refuses while another process reads the file. That is likely, because all workers of a machine learn of a
+    new node at the same time.
+    """
     for pause in 0.01, 0.04, 0.15:
         with suppress(PermissionError):
             return os.replace(draft, path)

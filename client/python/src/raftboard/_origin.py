@@ -1,7 +1,7 @@
 """Knows on which item the caller works, so that a request can name that item as its origin.
 
 The board needs this to count how many triggers in a row have led to an item, and so to end a circle of triggers. The
-origins are in a context variable, which asyncio copies to the engine's task for each call.
+origins are in a context variable. asyncio copies that to the background task which sends each request.
 """
 
 import os
@@ -31,7 +31,7 @@ class Origin:
 
 
 _origins: ContextVar[tuple[Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
-_running: set[Origin] = set()  # Of all threads.
+_running: set[Origin] = set()  # The origins that any thread works on right now.
 
 
 @contextmanager
@@ -46,6 +46,7 @@ def working_on(origin: Origin) -> Iterator[None]:
         try:
             _origins.reset(token)
         except ValueError:  # Another thread or task entered the block, and its variable is out of reach.
+            # An empty key makes `origins_on` skip this origin in that other context.
             origin.key = ""
         _origins.set(others)
 
@@ -81,7 +82,7 @@ def own_origins() -> tuple[Origin, ...]:
 def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ()) -> Iterator[Origin]:
     """Return the caller's items on one board, the innermost first. That of `raftboard work` comes last.
 
-    `of_parent` has those of the code that submitted the caller to a thread pool.
+    `of_parent` has the items of the code that submitted the caller to a thread pool. They count if the caller has none.
     """
     origins, own = _origins.get() or of_parent, setting(None, "KEY")
     if key := own or setting(None, "BATCH_ITEM"):
@@ -91,7 +92,7 @@ def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ())
 
 
 def item_behind(board: str, incarnation: str) -> str:
-    """Return the key of the item that the caller works on, or "" unless triggers have led to one."""
+    """Return the key of the innermost item that the caller works on and that triggers have led to, or ""."""
     return next((origin.key for origin in origins_on(board, incarnation) if origin.deep), "")
 
 

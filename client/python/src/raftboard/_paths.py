@@ -23,7 +23,8 @@ def path_list(paths: Paths) -> list[str]:
     names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
     names = [name.replace(os.sep, "/") for name in names]
     targets = _link_targets(names)
-    if len(names) + len(targets) > _MAX_PATHS:  # One request has no room for both names.
+    # If one request has no room for both the links and their targets, only the targets are locked.
+    if len(names) + len(targets) > _MAX_PATHS:
         names = [name for name in names if cleaned(name) not in targets]
     return [unicodedata.normalize("NFC", name) for name in [*names, *targets.values()]]
 
@@ -34,14 +35,14 @@ def cleaned(path: str) -> str:
 
 
 def _link_targets(names: list[str]) -> dict[str, str]:
-    """Find where in the working directory's Git work tree these paths lead, by links or in another letter case."""
+    """Map each path to the real path in the current Git work tree, if a link or the letter case makes them differ."""
     if (top := _work_tree()) is None:
         return {}
     targets = {}
     for name in map(cleaned, names):
         if os.path.isabs(name) or name.startswith("../"):
             continue
-        with suppress(ValueError, OSError):  # A path is any text, and a link may leave the tree.
+        with suppress(ValueError, OSError):  # A lock's path may be any text, and a link may lead out of the tree.
             target = as_on_disk(top, Path(os.path.realpath(top / name)).relative_to(top).as_posix())
             if target != name and target not in names:
                 targets[name] = target
@@ -54,7 +55,8 @@ def _work_tree() -> Path | None:
     except OSError:  # The directory was removed.
         return None
     trees = [folder for folder in (here, *here.parents) if os.path.lexists(folder / ".git")]
-    while len(trees) > 1 and _is_submodule(trees[0], trees[1]):  # Its paths count from the outer tree.
+    # The paths in a submodule count from the top of the outer tree.
+    while len(trees) > 1 and _is_submodule(trees[0], trees[1]):
         del trees[0]
     return trees[0] if trees else None
 

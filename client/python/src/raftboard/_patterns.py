@@ -10,13 +10,14 @@ def compile_pattern(pattern: str) -> re.Pattern[str]:
 
 
 def _later_parts(pattern: str) -> list[str]:
+    # These are the literal texts that follow a star in the pattern.
     return [part for part in pattern.split("*")[1:] if part]
 
 
 class KeyFinder:
     """Finds the keys that match each of many patterns, without comparing every key with every pattern.
 
-    A list of items may have thousands of groups, each with a last item that comes after a pattern.
+    A list of items may have thousands of patterns, because each group of items may have a final item that waits for it.
     """
 
     def __init__(self, keys: Collection[str], patterns: Collection[str]) -> None:
@@ -28,7 +29,10 @@ class KeyFinder:
                 self._containing[part].append(key)
 
     def candidates(self, pattern: str) -> Sequence[str]:
-        """Return the keys that have the rarest literal part of a pattern. It must be one that the constructor got."""
+        """Return the keys that contain the rarest literal part of a pattern.
+
+        The pattern must be one of those that were given to the constructor.
+        """
         prefix = pattern.partition("*")[0]
         start, end = bisect_left(self._sorted, prefix), bisect_left(self._sorted, prefix + "\U0010ffff")
         fewest = min((self._containing[part] for part in _later_parts(pattern)), key=len, default=None)

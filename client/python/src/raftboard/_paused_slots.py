@@ -12,7 +12,7 @@ class PausedSlots:
     def __init__(self) -> None:
         self._paused: set[int] = set()
         self._minute_ends = now()
-        self._in_minute = 0  # So many slots have begun to pause.
+        self._in_minute = 0  # How many slots have begun to pause in this minute.
 
     def note_pause(self, slot: int, message: str) -> None:
         if slot in self._paused:

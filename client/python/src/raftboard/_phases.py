@@ -23,7 +23,10 @@ Strategy = Literal["merge", "local", "remote", "escalate"]
 
 
 class PhaseClaim(Claim):
-    """The claim of a phase's lock. It opens its own loop on the board, since all who share a loop share its locks."""
+    """The claim of a phase's lock.
+
+    It opens a loop of its own, which is a session on the board, because all who share a loop also share its locks.
+    """
 
     def __init__(self, session: Session, phase: str, ttl: float | None) -> None:
         super().__init__(session, ttl_ms=millis(ttl))
@@ -59,7 +62,9 @@ class AsyncPhaseLock(AsyncGrant):
         result = await self._board._write(
             await self._request("write", patch=patch, version_read=version, delete_keys=delete_keys)
         )
-        if answer_of(result)["outcome"] == "ok":  # The caller has yet to look at it.
+        # Reading `result.outcome` would count as the caller's look at the result, and suppress the warning about an
+        # ignored refusal. `answer_of` does not.
+        if answer_of(result)["outcome"] == "ok":
             self._version_read = result.version
         return result
 
@@ -111,7 +116,7 @@ class PhaseCalls(Client):
     async def write_phase(
         self, phase: str, patch: Object, *, version_read: int, delete_keys: Sequence[str] = (), complete: bool = False
     ) -> Result:
-        """Change top-level keys without holding the lock. It raises Refused if others changed or hold them."""
+        """Change top-level keys without the lock. It raises Refused if others changed those keys or hold the lock."""
         inputs = await self._inputs(phase)
         return await self._write(
             post(
@@ -175,7 +180,10 @@ class PhaseCalls(Client):
                 yield AsyncPhaseLock(self, claim)
 
     async def _inputs(self, phase: str) -> list[Object]:
-        """Name the versions that this client has read, so that the board can tell when a phase is stale."""
+        """List the versions of the phases that this client has read, so that the board can tell when `phase` is stale.
+
+        If those are too many for one request, only the dependencies of `phase` are listed.
+        """
         read = self._session.phases_read.copy()
         if len(read) > MAX_INPUTS:
             needs = [need async for row in self.phases() if row["id"] == phase for need in row.get("dependencies", ())]

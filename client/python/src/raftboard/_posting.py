@@ -64,7 +64,8 @@ class PostCalls(WaitCalls):
     ) -> Any:
         """Post an item as `post_to` does, and return the value of its result as `result` does.
 
-        A job would keep its slot meanwhile, so there use `post_to` with `child=True`, and `lease.wait_for`.
+        In a job, this call would occupy the worker's slot for the whole wait. So there use `post_to` with `child=True`,
+        and then `lease.wait_for`.
         """
         deadline = deadline_after(timeout)
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
@@ -88,8 +89,11 @@ class PostCalls(WaitCalls):
         body["to"] = body.pop("key")
         if attach and (files := await self._attach(attach, progress)):
             body["attachments"] = files
+        # `call` is a name by which the board recognizes this post when a later attempt of the job repeats it.
         handle = lease
-        if idempotency_key:  # The key says which calls are the same, and a repeat needs the same request.
+        # The caller's idempotency key does that instead. But if the key comes from an earlier post that got no answer,
+        # the request must be the same as then, with that post's lease and call.
+        if idempotency_key:
             handle, call = session.unanswered_posts.get(idempotency_key, (handle, None))
         else:
             handle = lease_of_job(session) if handle is None else handle
@@ -104,7 +108,8 @@ class PostCalls(WaitCalls):
         except LeaseLost:
             if lease is not None or idempotency_key or not was_ended_by_job(handle):
                 raise
-            # The job has not waited for this post, so nobody would see the error.
+            # The job has ended its lease without waiting for this post, so nobody would see the error.
+            # Post the item without a lease instead.
             return await self._post_unnamed(item, attach, progress, "", None, needs_result)
         except UnknownOutcome as error:
             if handle and call and error.idempotency_key:

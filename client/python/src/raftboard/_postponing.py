@@ -1,6 +1,7 @@
 """Builds the requests that give an item back for later.
 
-If the board refuses the reason or the pause of such a request, a plainer one follows, so the item loses no attempt.
+A hook or an older cluster may refuse a detail of such a request, such as its reason or the pause of the worker. The
+request is then sent again without that detail, so that the item loses no attempt.
 """
 
 from dataclasses import replace
@@ -18,7 +19,9 @@ NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postp
 def release_later(
     attempt_log: AttemptLog, delay: float | str | None, pause: float | str | None, reason: str
 ) -> Request:
-    return post(  # The nodes read 0 as "not given".
+    # `delay` holds back the item, and `pause` holds back the worker. The nodes read 0 as "not given", so 0 is sent as a
+    # small time instead.
+    return post(
         f"claims/{attempt_log.handle}/release",
         retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
         pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
@@ -32,11 +35,15 @@ def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> 
         path, reason = f"claims/{attempt_log.handle}/release", attempt_log.line(str(cause))
         return post(path, retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
     pause = pause_of(cause)
+    # If the delay is just the worker's pause, the item itself is not delayed, so that other workers can take it.
     return release_later(attempt_log, None if delay == pause else delay, pause, why_postponed(cause))
 
 
 def release_until_budget(attempt_log: AttemptLog) -> Request:
-    """Give back an item that was granted past a spent budget only so that its kept output could be stored."""
+    """Give back an item whose job would have to run again although its budget is spent.
+
+    The board has granted the item only so that this machine could store the output that an earlier attempt has kept.
+    """
     reason = "its job has to run again, so it waits for its budget"
     return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
 

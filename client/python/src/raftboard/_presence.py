@@ -25,13 +25,13 @@ from ._session import Session
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5
-MAX_RETIRED = 64  # Older loops end by themselves.
+MAX_RETIRED = 64  # The worker remembers so many retired loops in order to close them. Older ones expire by themselves.
 
 
 class Presence:
     def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
         self._session, self._draining = session, draining
-        # The worker's options that the board acts on. It is empty once the cluster has refused it.
+        # The worker's options that the board acts on. This is emptied if the cluster is too old to accept them.
         self.policy: Object = {}
         self._process: Object = {
             "host": re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname())[:64],
@@ -42,7 +42,7 @@ class Presence:
         }
         self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
         self._paused_slots = PausedSlots()
-        self.spares: dict[int, tuple[str, str]] = {}  # The id and the nonce of an empty loop, by slot.
+        self.spares: dict[int, tuple[str, str]] = {}  # By slot, the id and the nonce of an empty loop for reuse.
         # Loops that no slot uses again. They may still hold a lease, such as a detached one.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)
         self._worker_loop = ""
@@ -52,7 +52,10 @@ class Presence:
         self._process["pattern"] = pattern
 
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
-        """Open the loop with this nonce, or renew it. An older cluster is told less about the worker."""
+        """Open a loop, or renew the one that has this nonce, and return its id.
+
+        The nonce is a random name that the client chooses. An older cluster is told less about the worker.
+        """
         self._renewer = self._renewer or asyncio.create_task(self._renewal_loop())
         process = self._process | given(slot=slot)
         if self.policy:
@@ -84,11 +87,12 @@ class Presence:
         """Renew the loop of the whole worker, because that of a slot falls silent during a long job."""
         renew_at, drained = now() + RENEW_EVERY, False
         while True:
-            draining = self._draining()  # It is read early, so that a worker whose jobs end at once sends nothing.
+            # This is read before the pause. A worker whose jobs end at once has stopped by then, and sends nothing.
+            draining = self._draining()
             await asyncio.sleep(DRAIN_POLL)
             if now() >= renew_at or draining != drained:
                 renew_at, drained = now() + RENEW_EVERY, draining
-                with suppress(Error):  # The claims and renewals report it.
+                with suppress(Error):  # The claims and the renewals of leases report an outage.
                     self._worker_loop = await self.open_loop(self._process["worker_id"])
 
     async def end_loop(self, loop: str) -> None:
@@ -118,7 +122,7 @@ class Presence:
             self._paused_slots.note_success(slot)
 
     async def close(self) -> None:
-        """Close the empty loops. While one lives, other workers would leave their retries to this worker."""
+        """Close the empty loops. While a loop lives, the board may hold retried items back for this worker."""
         if self._renewer:
             self._renewer.cancel()
         with suppress(TimeoutError):

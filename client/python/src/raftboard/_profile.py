@@ -25,7 +25,7 @@ class Profile:
 
 
 def config_dir() -> Path | None:
-    """A user without a home has none."""
+    """Return the directory of the profiles, or None if the user has no home directory."""
     if given := setting(None, "CONFIG_DIR").strip():
         return Path(given).absolute()
     if base := os.environ.get("XDG_CONFIG_HOME", "").strip():
@@ -35,7 +35,10 @@ def config_dir() -> Path | None:
 
 
 def current_name() -> str:
-    """A directory that cannot be entered has no current profile, because a service often has another user's HOME."""
+    """Return the name of the current profile, or "" if there is none.
+
+    A directory that cannot be entered counts as having none, because a service often has another user's HOME.
+    """
     if not (directory := config_dir()):
         return ""
     path = directory / "current"

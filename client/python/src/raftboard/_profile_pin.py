@@ -10,7 +10,10 @@ from pathlib import Path
 
 
 def cluster_of(file: str) -> str | None:
-    """Return the cluster's ID if the file is in a profile. Ask after reading the file: a login writes the ID first."""
+    """If the file belongs to a profile, return the ID of that profile's cluster.
+
+    Call this after reading the file. A login writes the ID first, so the old ID proves that no login came between.
+    """
     if os.path.basename(file) not in ("token", "ca.crt"):
         return None
     try:
@@ -25,7 +28,10 @@ def check_cluster(file: str, cluster: str | None) -> None:
 
 
 def check_pins(file: str) -> None:
-    """`raftboard work` tells its commands which cluster's login the files in their variables must hold."""
+    """Raise ValueError if a file belongs to a profile that no longer has the expected cluster.
+
+    `raftboard work` tells its jobs what to expect in RAFTBOARD_PROFILE_PIN, as a list of PROFILE@CLUSTER_ID.
+    """
     for pin in os.environ.get("RAFTBOARD_PROFILE_PIN", "").split(","):
         name, _, cluster = pin.partition("@")
         if cluster and name == Path(file).parent.name and cluster_of(file) is not None:

@@ -19,7 +19,7 @@ _WINDOWS_ERRORS = {1225: errno.ECONNREFUSED, 1231: errno.ENETUNREACH}  # As asyn
 
 
 class Refusal(OSError):
-    """The proxy's own words are left out, because they may repeat the credentials."""
+    """The proxy has refused a tunnel. Its own words are left out, because they may repeat the credentials."""
 
     def __init__(self, status: int) -> None:
         super().__init__(f"it answered {status} {responses.get(status, '')}".strip())
@@ -33,6 +33,7 @@ class _Answer(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self.head += data
+        # The answer is complete at an empty line. It is also over if it cannot be HTTP, or if it is too long.
         if re.search(rb"\A[^H]|\n\r?\n", self.head) or len(self.head) > MAX_ANSWER_BYTES:
             self.complete.set()
 
@@ -46,7 +47,8 @@ class Proxy:
     def __init__(self, variable: str, value: str, target: str) -> None:
         self._variable, self._target = variable, target
         scheme, _, rest = (value if "://" in value else f"http://{value}").partition("://")
-        # The credentials go first, so that no part of a password with a bare / or # is taken for the host and shown.
+        # Split off the credentials first. Otherwise a part of a password with a bare / or # could be parsed as the
+        # host, and then be shown in an error.
         credentials, _, rest = rest.rpartition("@")
         self._authorization = ""
         if credentials:
@@ -85,7 +87,7 @@ class Proxy:
         return transport
 
     def cause(self, direct: BaseException | None, tunnel: BaseException | None) -> str:
-        """None stands for an attempt that has got no answer."""
+        """Say why both ways to the node have failed. None stands for an attempt that has got no answer."""
         name = f"the proxy {_address(self._host, self._port)}" if self._host else "the proxy"
         return (
             f"{name} of {self._variable} failed ({_brief(tunnel)}), and so did a direct connection ({_brief(direct)})"
@@ -132,15 +134,16 @@ def has_no_route(error: BaseException) -> bool:
 
 
 def _error_numbers(error: BaseException | None) -> set[int]:
-    """For a name with several addresses, asyncio keeps only the texts of their errors."""
+    """Read the error numbers from an error's text. For a host with several addresses, asyncio keeps nothing else."""
     numbers = map(int, re.findall(r"\[(?:Errno|WinError) (\d+)\]", str(error)))
     return {_WINDOWS_ERRORS.get(number, number) for number in numbers}
 
 
 def _mend_nested_tls(transport: Any) -> None:
-    """In early releases of Python 3.11, such as Debian 12's, an error of TLS inside TLS turns into a TypeError.
+    """Work around a bug in early releases of Python 3.11, such as Debian 12's.
 
-    The method that should close the outer layer passes on an argument too many, so the socket's method replaces it.
+    There an error of TLS inside TLS turns into a TypeError, because the method that should close the outer layer passes
+    on one argument too many. So this replaces that method by the one of the socket's transport.
     """
     protocol: Any = getattr(transport, "_ssl_protocol", None)
     if hasattr(protocol, "_abort") and not inspect.signature(protocol._abort).parameters:
@@ -148,7 +151,7 @@ def _mend_nested_tls(transport: Any) -> None:
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
-    """Unlike urllib, this knows ranges of addresses."""
+    """Whether an entry of NO_PROXY covers a host and port. Unlike urllib, this knows ranges of addresses."""
     if with_port := re.fullmatch(r"(\[.*\]|[^:]*):(\d+)", entry):
         return int(with_port[2]) == port and _matches(with_port[1], host, port)
     if entry in ("", "*"):

@@ -118,11 +118,13 @@ class QueueCalls(Client):
     ) -> Posted:
         of_children = child_members(self._session, lease) if child else {}
         backlog = await self._run.compute(prepare, items)
-        if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
+        # A single request needs no check, because the board takes all of it or nothing.
+        if len(backlog.requests) > 1:
             await check_backlog(self, backlog, needs_room=not wait)
         transfer = Transfer(self._session, self._run, progress)
         await transfer.check_limits(list(backlog.files.values()))
 
+        # With `skip_posted`, the files of items that are on the board already are not uploaded again.
         async def post_with_files(body: Object, skip_posted: bool) -> Object:
             for row in body["items"]:
                 if found := backlog.files.get(row["key"]):
@@ -134,7 +136,8 @@ class QueueCalls(Client):
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):
                     raise
-                return await post_with_files(body, skip_posted=False)  # An item was purged meanwhile.
+                # An item whose upload was skipped has been purged meanwhile, so the board needs its files after all.
+                return await post_with_files(body, skip_posted=False)
 
         total = Posted()
         for body in backlog.requests:
@@ -144,7 +147,8 @@ class QueueCalls(Client):
                 if sent := body["backlog"]["offset"]:
                     taken = f"The board has taken {sent} of the {len(backlog.value_bytes)} items."
                     error.add_note(f"{taken} Post the same list again to add the rest.")
-                    if isinstance(error, NotDone):  # That is true only of the last batch.
+                    # NotDone would say that nothing has changed, but the earlier batches are posted.
+                    if isinstance(error, NotDone):
                         message, hint = f"{taken} Then: {error.message}", "post the same list again to add the rest"
                         raise UnknownOutcome.make(error.code, message, hint) from error
                 raise
@@ -288,8 +292,8 @@ class QueueCalls(Client):
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
-        fails on attempt `max_attempts` is parked, as is one whose result is too large or is not JSON. The default
-        is the limit of the namespace, or else 3, and 0 leaves only that of the namespace. RetryAfter
+        fails on attempt `max_attempts` is parked, as is one whose result is too large or is not JSON. By default
+        `max_attempts` is the limit of the namespace, or else 3. With 0, only the namespace's limit applies. RetryAfter
         delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
         With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked once
@@ -311,10 +315,12 @@ class QueueCalls(Client):
         That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
         keeps its slot until it returns.
 
-        Without `retry_for`, a worker that keeps failing backs off during its ride-out, and while another does better.
+        Without `retry_for`, the board guesses whether there is an outage. While all workers fail, it holds back the
+        last attempt of each item for `ride_out` seconds, which is called the ride-out. By default that lasts for as
+        long as this worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
+        A worker that keeps failing backs off during its ride-out, and also while another worker does better.
         With `back_off_alone`, it keeps backing off until a job succeeds.
-        While all workers fail, last attempts wait for `ride_out` seconds. By default they wait for as long as this
-        worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
+
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
         With `capture_output`, what a job writes to `sys.stdout` and `sys.stderr` also goes to its attempt's log.
 
@@ -327,9 +333,10 @@ class QueueCalls(Client):
         began are stopped, their items are given back, and `work` returns. An async worker gives all items back
         when it is cancelled. An item that is given back uses no attempt.
 
-        A worker of `Board()` or `AsyncBoard()` has no default for `max_attempts`, retries a result that is not
-        JSON, and runs a lone job as the client's own agent. On Ctrl-C it interrupts one job, finishes the others
-        and raises. On SIGTERM, unless the program has a handler, it gives its items back and ends the process.
+        A worker of a board that is not strict, from `Board()` or `AsyncBoard()`, differs. It has no default for
+        `max_attempts`, and retries a result that is not JSON. If it runs only one job at a time, that job acts as the
+        client's own agent. On Ctrl-C it interrupts one job, finishes the others and raises. On SIGTERM, unless the
+        program has a handler, it gives its items back and ends the process.
         """
         options = WorkOptions.from_arguments(locals())
 

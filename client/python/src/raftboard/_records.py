@@ -39,7 +39,7 @@ def given(**members: Any) -> Object:
 
 
 def millis(seconds: float | None) -> int | None:
-    """Round up, because the nodes read 0 as "not given"."""
+    """Convert to milliseconds. Round up, because a short time must not become 0, which nodes read as "not given"."""
     return None if seconds is None else math.ceil(seconds * 1000)
 
 
@@ -49,7 +49,8 @@ class Record(Guiding):
 
     json: Object = field(repr=False, compare=False)
 
-    if not TYPE_CHECKING:  # A type checker should report this mistake too.
+    # The following method only explains a common mistake. A type checker must not see it, or it would accept that.
+    if not TYPE_CHECKING:
 
         def __getitem__(self, name):
             members = [member for member in self.__dataclass_fields__ if member != "json"]
@@ -86,7 +87,7 @@ class Result(Record, Observed):
 
     @property
     def offered(self) -> bool:
-        """Whether a completion counts only once `work --git` has landed your changes. The program should end now."""
+        """Whether the completion is pending until `work --git` has merged your changes. The program should end now."""
         return bool(self.json.get("offered"))
 
     @property
@@ -150,7 +151,7 @@ class Mark(Record):
 
 
 def mark_in(members: Object) -> Mark | None:
-    """The mark of an object that has the key and the version of its value."""
+    """Return what is wrong with the value in a JSON object, or None. The object must have a `key` and a `version`."""
     if members.keys().isdisjoint(("invalidated", "rests_on_invalidated", "rests_on_unknown")):
         return None
     return Mark.parse(members | {"ref": f"{members['key']}@{members['version']}"})
@@ -158,7 +159,11 @@ def mark_in(members: Object) -> Mark | None:
 
 @dataclass(frozen=True, kw_only=True)
 class Attachment(Record):
-    """A file. One from `upload` has the `ticket` that attaches it, and one from a read has the `ref` of its version."""
+    """A file.
+
+    If it comes from `upload`, it has a `ticket`, which proves the upload when a write attaches the file.
+    If it comes from a read, `ref` is the KEY@VERSION to which it is attached.
+    """
 
     name: str
     size: int
@@ -230,8 +235,9 @@ class Event(Record):
 class Landing(Record):
     """What became of the files that an attempt changed under `work --git`.
 
-    `commit` is on `branch` only if `stage` is "landed". `files` has the first names, and `ref` any saved work.
-    `ignored` names some new files that Git ignores, which never land.
+    The changes have *landed* once `commit` is on `branch`, and only then is `stage` "landed". `files` has the names
+    of the first changed files. `ref` is the Git ref of any saved work. `ignored` lists some new files that Git ignores,
+    which never land.
     """
 
     stage: str
@@ -253,7 +259,7 @@ class InputGaps(Record):
     perhaps_gone: int = 0  # Up to so many more may have been removed before the job could read them.
     parked: int = 0
     feeders: int = 0  # They are unfinished, and triggers will add to the input when they are done.
-    outdated_by: str = ""  # The source whose result was sent back, or was made from one that was.
+    outdated_by: str = ""  # A source whose result a retry has sent back, or whose result was made from such a result.
     doubtful_source: str = ""  # The first key or pattern in `needs` or `after` whose result had a warning.
 
 
@@ -296,7 +302,7 @@ class ItemResult(Record):
 
     @property
     def input_gaps(self) -> InputGaps | None:
-        """Set if the item ran on a part of its input, or on a result that was sent back."""
+        """Set if the item ran on only a part of its input, or on a result that a retry has sent back."""
         return gaps_in(self.json)
 
     @property
@@ -399,9 +405,10 @@ class Need(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Attempt(Record):
-    """An earlier grant of an item. `get` reads each of `partial_refs`, the work that it left.
+    """An earlier attempt at an item. `partial_refs` refer to the work that it left, which `get` can read.
 
-    If the item's input was edited since, `input_ref` names the one that it had, and its work is in `outdated_refs`.
+    If the item's input was edited since, `input_ref` refers to the input that this attempt had. Its work is then in
+    `outdated_refs`.
     """
 
     owner: str

@@ -27,18 +27,22 @@ class Rows:
 
     def write(self, text: str) -> str:
         """Return the output that is final."""
+        # The split gives plain text at even positions, and a control code at each odd one.
         parts = enumerate(_CONTROL.split(text))
         return "".join(self._obey(part) if n % 2 else self._print(part, bool(part.strip())) for n, part in parts)
 
     def _print(self, text: str, visible: bool) -> str:
         if not self._back:
             self._rows[self._row] += text
-        elif visible:  # A bar that is erased keeps its last state.
+        # Only visible text replaces the row. So a bar that is erased with spaces keeps its last state.
+        elif visible:
             self._rows[self._row], self._back = "\r" + text, False
         return self.flush() if len(self._rows[self._row]) > MAX_ROW_LENGTH else ""
 
     def _obey(self, code: str) -> str:
         """Apply a control character or an ANSI escape sequence, and return the output that has become final."""
+        # How many rows the cursor moves. "H" goes to the top of the screen, which is taken as the start of the drawing.
+        # Other codes have the number in front of their last letter, and the default is 1.
         distance = self._lines if code[-1] == "H" else int(code[2:-1]) if code[2:-1].isdigit() else 1
         if code == "\n":
             return self._newline()
@@ -50,7 +54,8 @@ class Rows:
             self._row, self._lines = max(self._row - distance, 0), 0
         elif code[-1] in "BE":  # The cursor moves down.
             self._row = min(self._row + distance, len(self._rows) - 1)
-        elif code[-1] not in "\rGDu8":  # It does not move the cursor back within its row either.
+        # The listed codes move the cursor back within its row. Any other code, such as a color, is kept as text.
+        elif code[-1] not in "\rGDu8":
             return self._print(code, False)
         self._back = True
         return ""
@@ -60,7 +65,8 @@ class Rows:
         if self._back:
             self._row += 1
             return ""
-        if self._lines > 2 * self._row:  # The drawing is over.
+        # Far more lines have ended since the cursor last moved up than the drawing has rows, so the drawing is over.
+        if self._lines > 2 * self._row:
             return self.flush() + "\n"
         self._rows.append("")
         return self._rows.pop(0) + "\n"

@@ -9,7 +9,10 @@ from ._unseen import warn_unless_seen, warning_unless_seen
 
 
 def checked(answer: Object, strict: bool, hint: str = "") -> Result:
-    """Return the result of a write. A refusal is raised, or else logged unless the caller looks at it."""
+    """Return the result of a write.
+
+    With `strict`, a refusal is raised. Otherwise it is returned, and is logged later if the caller never looks at it.
+    """
     result = Result.parse(answer)
     if answer["outcome"] != "ok":
         error = refused(answer, hint)

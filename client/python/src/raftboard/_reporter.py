@@ -1,6 +1,7 @@
 """Sends the logs, progress and counts of all a session's attempts.
 
 They go in one request of bounded size each second, or together with the request that ends a lease.
+The engine, on which this runs, is the client's background thread.
 """
 
 import asyncio
@@ -16,10 +17,13 @@ from ._errors import Error, RateLimited, Unavailable
 from ._records import Object
 
 REPORT_EVERY = 1.0
-ADDITIONS_EVERY = 0.1  # A kill loses the costs that are unsent, but each report is a commit.
+# After a job has added a cost, the next report comes this soon. A kill would lose an unsent cost, but each report is a
+# commit, so it is not sent at once.
+ADDITIONS_EVERY = 0.1
 WHILE_OFF_EVERY = 10.0  # A board that keeps no output gets a report this often, to show when a job last printed.
-TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
-GIVE_UP_AFTER = 600.0  # For so long, the log of an ended attempt waits for the end of an outage. Counts wait longer.
+# What the cluster has refused is tried again after so long. It may have been upgraded, or have begun to keep output.
+TRY_AGAIN_AFTER = 60.0
+GIVE_UP_AFTER = 600.0  # In an outage, the log of an ended attempt is dropped after so long, unless counts are unsent.
 LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
 MAX_REPORTS = 1024
 LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10  # The bounds and the first value of `_room`.
@@ -37,6 +41,7 @@ class Reporter:
         self._sending = asyncio.Lock()
         self._hurried = False
         self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
+        # When the board last said that it keeps no output, that it takes no reports at all, and that a node is older.
         self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
 
@@ -93,7 +98,11 @@ class Reporter:
 
     @property
     def has_old_node(self) -> bool:
-        """Whether a node before 0.6.0 has lately refused the `rising` of a report, or the counts of a step."""
+        """Whether a node before 0.6.0 has lately refused something that it does not know.
+
+        That is either the counts that go with a step, or a report's member `rising`, which lists the counts that can
+        only grow.
+        """
         return now() - self._old_node_at < TRY_AGAIN_AFTER
 
     def note_old_node(self) -> None:
@@ -118,12 +127,16 @@ class Reporter:
             self._requeue(report.attempt_log)
 
     def _requeue(self, attempt_log: AttemptLog) -> None:
-        self._pending.pop(attempt_log, None)  # First, so that a write in another thread is never missed.
+        # The log is removed before it is checked for news, so that a write in another thread is never missed.
+        self._pending.pop(attempt_log, None)
         if attempt_log.has_news:
             self.add(attempt_log)
 
     def _make_reports(self, attempt_logs: Sequence[AttemptLog], room: int, ending: bool = False) -> list[Report]:
-        """Give each log an equal part of the room, and what the short ones leave to the long ones."""
+        """Make a report of each log, with at most `room` bytes of output in all.
+
+        Each log gets an equal share. The short logs come first, so the long ones get what those leave unused.
+        """
         reports: list[Report] = []
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
         for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
@@ -135,7 +148,10 @@ class Reporter:
         return reports
 
     async def _send_round(self, only_changes: bool = False) -> bool:
-        """Send one request, and return whether any report was delivered or given up."""
+        """Send one request, and return whether any report was delivered or given up.
+
+        With `only_changes`, a log is left out if it has nothing new but output.
+        """
         async with self._sending:
             for attempt_log in self._pending.copy():
                 self._requeue(attempt_log)
@@ -162,6 +178,7 @@ class Reporter:
             self.delivered([report])
 
     async def _post(self, reports: Sequence[Report]) -> None:
+        # Only a request that has filled the room shows the speed of the link. It halves or doubles the room below.
         began, filled = now(), sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
         try:
             answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])

@@ -21,7 +21,7 @@ class Request:
     renews: float = 0  # The duration of the lease that the request renews. Such a request does not queue behind others.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
     plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
-    piece: range | None = None  # The bytes of a file that it moves. A download's answer has them as `data`.
+    piece: range | None = None  # The range of a file that it uploads or downloads. A download returns it as `data`.
 
     @property
     def on_board(self) -> bool:
@@ -29,11 +29,14 @@ class Request:
 
     @property
     def kind(self) -> str:
-        """A label under which the Window estimates the size of the answer. It is empty for a plain write."""
+        """A label for requests whose answers have a similar size. It is empty for a plain write.
+
+        The session's Window, which limits the bytes in flight, estimates the size of the answer by this label.
+        """
         route = self.path.partition("/")[0]
         if self.method == "GET":
             return "" if route == "loops" else f"GET {route}"
-        # A completion that claims the next item says so after its result.
+        # A completion can also claim the next item. Its body then has the member "next" near the end, after the result.
         chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
         return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
 

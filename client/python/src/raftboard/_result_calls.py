@@ -34,12 +34,18 @@ class WaitCalls(Client):
         return await self._await_result(key, deadline_after(timeout), since=None)
 
     async def _await_result(self, key: str, deadline: float, since: int | None) -> Any:
-        """`since` is a revision at which the item existed. It tells the item from a later one with its key."""
+        """Poll until the item is done.
+
+        `since` is a revision at which the item existed. With it, the board can tell this item from a later one that
+        has the same key.
+        """
+        # `told` has the causes of waiting that need no further warning. A running item needs none at all.
         told, patience, failures = {"running"}, QUIET_WAIT, 0
         while True:
             try:
                 answer = await self._poll_result(key, max(0, min(patience, deadline - now())), since)
-            except (Unavailable, RateLimited) as error:  # NotDone would tell the caller that it may post again.
+            # An outage counts as a poll that timed out. Raising NotDone would tell the caller that it may post again.
+            except (Unavailable, RateLimited) as error:
                 answer = {"outcome": "timeout", "field": "outage", "message": f"{key} cannot be read: {error.message}"}
                 await self._run(asyncio.sleep(min(backoff(failures), deadline - now())))
                 failures += 1

@@ -1,4 +1,4 @@
-"""The results of a queue, and how many it no longer has."""
+"""Reads the results of a queue, and counts the items that were removed from it."""
 
 import asyncio
 import heapq
@@ -24,9 +24,10 @@ SPOOL_BYTES = 16 << 20
 
 @dataclass(frozen=True, kw_only=True)
 class Removed(Record):
-    """How many items of a pattern `purge` and `keep_done` have removed. It is false if none are known.
+    """The number of a pattern's items that were removed, by a purge or by the setting `keep_done`.
 
-    The count is exact if the bounds are equal and it is not `incomplete`. Below feature level 3, nobody counts.
+    It is false if no removed item is known. The number is exact if the two bounds are equal and it is not `incomplete`.
+    Below feature level 3, the board does not count removed items.
     """
 
     at_least: int
@@ -64,7 +65,7 @@ class ResultCalls(Client):
         A strict board also warns if it leaves out items that are not done.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
-        That includes the items that feed the pattern through triggers, if they exist now and can run.
+        It also waits for items whose completion will make a trigger post to the pattern, if they exist now and can run.
         It raises an Error with the code "timeout" if that takes more than so many seconds.
         """
         if order not in ("key", "posted"):
@@ -85,7 +86,7 @@ class ResultCalls(Client):
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
 
     async def _warn_of_unfinished(self, pattern: str) -> None:
-        """Count before the rows are read. A later count would miss an item that ends in between."""
+        """Warn of items that are not done. Call this before reading the rows, or it misses an item that ends later."""
         counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
         if not any(counts.values()):
             log.warning("no item matches %s, so there are no results", pattern)

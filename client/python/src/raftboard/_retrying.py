@@ -54,6 +54,7 @@ def outlook(hold: Hold, batch_of: str = "") -> str:
     """
     if hold.ended != "failed" or hold.pause is None:
         return ""
+    # If the board chooses the pauses and has given none, it has parked the item.
     if hold.asked_to_park or (hold.board_retries and not hold.pause):
         return "; they are parked" if batch_of else "; it is parked"
     retry = "each is tried again alone" if batch_of else "it is tried again"
@@ -66,7 +67,10 @@ def outlook(hold: Hold, batch_of: str = "") -> str:
 
 
 def tell_of_overdue(holds: Iterable[Hold]) -> None:
-    """The board itself ends an attempt at its time limit, so the worker knows only the longest pause."""
+    """Warn of attempts that ran out of time under `retry_for`.
+
+    The board itself ends such an attempt, so the worker gets no answer with the pause. It knows only an upper bound.
+    """
     if overdue := [hold for hold in holds if hold.board_retries and hold.halt() == "time_limit"]:
         first = overdue[0]
         what = first.name if len(overdue) == 1 else f"the batch of {first.name}"

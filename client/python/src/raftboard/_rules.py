@@ -26,7 +26,11 @@ class Rate(NamedTuple):
 
 
 class Counts(dict[str, int]):
-    """Items by status. "cancelled" reads as 0 while it is absent, so the dict of other queues stays as it was."""
+    """The number of items in each status.
+
+    "cancelled" is a key only if some items are cancelled, so that the dict of any other queue has just the six usual
+    keys. Reading the missing key gives 0.
+    """
 
     @classmethod
     def parse(cls, counts: Object) -> Self:
@@ -41,7 +45,7 @@ class Counts(dict[str, int]):
 
 @dataclass(frozen=True, kw_only=True)
 class Budget(Record):
-    """A budget such as "usd=50". It `stops` its queue while only a higher limit can let more items start."""
+    """A budget such as "usd=50". `stops` is true if no more items can start until somebody raises the limit."""
 
     text: str
     name: str
@@ -74,7 +78,7 @@ class Rule(Record):
     holds_back: str = ""
     author: str
     reason: str = ""
-    warning: str = ""  # Set, and logged when the rule changes, if it can hold up the notices of a stall.
+    warning: str = ""  # Set if the rule can hold up the items that report a stalled queue. A change logs it.
     counts: dict[str, int] = field(default_factory=dict, hash=False)
 
     @classmethod
@@ -110,7 +114,10 @@ class Queue(Record):
 
 
 def count_again_in(took: float) -> float:
-    """The pause between two counts of a queue. A long queue is costly to count."""
+    """Return the pause before a queue is counted again.
+
+    A long queue is costly to count, so the pause grows with the seconds that the last count `took`.
+    """
     return min(0.5 + 10 * took, 3)
 
 
@@ -159,7 +166,8 @@ class RuleCalls(Client):
 
         `rate` is a text such as "100/m" or "5/10s", or (grants, seconds). 0 removes a limit, and None keeps it.
         `budget` stops the queue once jobs have reported so much of a count: "usd=50, tokens=90000/m" or {"usd": 50}.
-        Other budgets stay, and "usd=none" removes one. With `fair`, the groups below the pattern's prefix take turns.
+        Other budgets stay, and "usd=none" removes one. With `fair`, the groups of keys below the pattern's prefix
+        take turns to start an item.
         `per_job` estimates what one item costs a budget, in the same form: "usd=1". The board reserves that for each
         running item, and charges it for a crash or a time limit without a report. It needs feature level 6.
         """

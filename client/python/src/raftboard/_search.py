@@ -19,7 +19,7 @@ class Hit(Record):
     """A record that matches. Pass its `ref` in `cites`. `kind` is "entry", "input", "result", "message" or "file".
 
     `snippet` is its best passage, and `truncated` says that there is more. Scores compare only within one search.
-    `superseded` says that something later has replaced it. The other marks are those of an Entry.
+    `superseded` says that something later has replaced it. `invalidated` and the `rests_on` fields are as in Entry.
     """
 
     ref: str
@@ -47,7 +47,8 @@ class Hit(Record):
 class Hits(Record):
     """One page of hits, the best first. You can iterate over it and index it, and it is false if it is empty.
 
-    `total` of the `searched` records match. `left_out` says in words what the search could not look at.
+    `total` counts the matching records, out of all that were `searched`.
+    `left_out` says in words what the search could not look at.
     `unmatched` has the words of the query that no record has.
     """
 
@@ -76,8 +77,9 @@ class SearchCalls(Client):
     async def search(self, text: str, *, pattern: str | None = None, limit: int = 10, offset: int = 0) -> Hits:
         """Rank entries, inputs, results, messages and shared files by plain words, of which any may match.
 
-        A `pattern` leaves only those keys. `limit` is at most 1,000, and `offset` skips the best hits. Invalidated
-        and superseded records come last. Snippets are others' text, so give a model `view(about=text)` instead.
+        With a `pattern`, only the matching keys are searched. `limit` is at most 1,000, and `offset` skips the best
+        hits. Invalidated and superseded records come last. A snippet is another agent's text without any quoting, so
+        give a model `view(about=text)` instead.
         """
         if limit < 1:  # The nodes read 0 as "not given".
             raise ValueError("limit must be 1 or more")
@@ -93,5 +95,8 @@ class SearchCalls(Client):
 
     @property
     def _search_wait(self) -> float:
-        """A node queues searches, so the client waits long. A second try would lose its place, and the work done."""
+        """How long a node may hold a search.
+
+        A node queues searches, so this is long. A second try would lose the place in that queue, and the work so far.
+        """
         return self._config.timeout

@@ -1,6 +1,7 @@
 """Sends requests, with failover between nodes and with retries that apply a write only once.
 
-The coroutines of this module run on the engine.
+The coroutines of this module run on the engine, which is the client's background thread. A *loop* is a session on the
+board that holds an agent's leases. A *lane* is a series of idempotency keys, of which the board remembers the newest.
 """
 
 import asyncio
@@ -37,8 +38,8 @@ from ._tries import Try
 from ._window import Window
 
 FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double after each try that runs out of time.
-# Only so many tries extend the deadline by their time of transfer, so that a transfer that always breaks off still
-# ends.
+# The time that a try spends on a large transfer is excused: it does not count against the call's deadline. That holds
+# only for so many tries, so that a call whose transfer always breaks off still ends.
 MAX_EXCUSED_TRIES = 4
 MAX_IN_FLIGHT = 64
 MAX_BODY_BYTES = 4 << 20
@@ -73,14 +74,16 @@ class Session:
         self.members = Members(config, self.credentials)
         self.slots: dict[object, int] = {}  # The concurrency of each worker that runs.
         self.phases_read: dict[str, int] = {}
-        self.counted_empty: deque[str] = deque(maxlen=1000)  # Patterns, so that a program that polls is warned once.
-        self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
+        self.counted_empty: deque[str] = deque(maxlen=1000)  # The patterns that were warned of for having no items.
+        # For each post_to whose outcome is unknown, its lease's handle and the name of its call, by idempotency key.
+        self.unanswered_posts: dict[str, tuple[str, str]] = {}
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.ended_leases = EndedLeases(self._ask_for_ended_leases)
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
-        self.piece_sizes: dict[str, int] = {}  # By method, since a link may be thin in one direction only.
+        # How many bytes of a file one request moves. It goes by method, since a link may be slow in one direction only.
+        self.piece_sizes: dict[str, int] = {}
         self._rev = 0  # The highest revision that an answer has shown.
         self._went_back: Object | None = None  # The error for all further calls, once the board has lost writes.
         self._has_loop = False  # A node has opened a loop, which is a session on the board, for this client's agent.
@@ -89,7 +92,7 @@ class Session:
         self._nested_until = 0.0
         self._free_lanes: list[Lane] = []
         self._cleanups: set[Future[None]] = set()
-        self._answered = 0.0
+        self._answered = 0.0  # When a call last got an answer.
         self._calls = asyncio.Semaphore(MAX_IN_FLIGHT)
         self._renewals = asyncio.Semaphore(MAX_IN_FLIGHT)  # A burst of calls must not cost a lease.
 
@@ -107,11 +110,14 @@ class Session:
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
         began, seen = now(), self._rev
+        # The window limits the bytes in flight. Long polls and renewals do not wait for it.
         bypasses_window = (request.wait and not request.piece) or request.renews
         weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body))
         try:
+            # A request that may wait at the node takes no semaphore. Renewals have a semaphore of their own.
             async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
-                # Time in the queue counts only while the cluster answers nobody.
+                # The time that a call has queued here counts against its timeout only while no other call got an
+                # answer. For a large request, the progress of other transfers counts like an answer.
                 moved = (node.transfer_moved_at() for node in self.nodes if weight)
                 deadline = max(began, self._answered, *moved) + self.config.timeout
                 if request.method == "GET" or request.key is not None:
@@ -125,6 +131,7 @@ class Session:
         finally:
             self.window.leave(weight)
         self._rev = max(self._rev, call.rev)
+        # The answer has an older revision than one that was seen before the call, so the board may have lost writes.
         if 0 < call.rev < seen and call.shows_present:
             await self._check_rev(seen)
         if answer.get("code") == "unauthenticated":
@@ -143,7 +150,10 @@ class Session:
         return python_hint(problem, request)
 
     async def _ask_for_ended_leases(self, handles: list[str]) -> Object:
-        """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
+        """Ask which leases have ended.
+
+        `renews` makes the session treat this like a renewal, so neither a burst of calls nor a hung node delays it.
+        """
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
 
     def report_soon(self, attempt_log: AttemptLog) -> None:
@@ -153,14 +163,18 @@ class Session:
         return await self.send(Request("POST", "claims/report", encode({"reports": reports}), key=""))
 
     async def _nest(self) -> None:
-        """Keep the agent's loop open under its parent's. A node would open a missing one without a parent."""
+        """Open or renew this subagent's loop as a child of its parent agent's loop.
+
+        If the loop were missing, a node would open it by itself, but without a parent.
+        """
 
         async def open_loop(agent: str, parent: str | None = None) -> str:
             request = post("loops", nonce=agent, label=agent, ttl_ms=AGENT_TTL_MS, parent=parent)
             return str((await self.send(request))["loop"])
 
         began = now()
-        # Opening the parent's loop also renews it, and a subagent must not keep a lost parent alive.
+        # The parent's loop is opened only if its id is unknown, because opening also renews it. A subagent must not
+        # keep a lost parent alive.
         self._parent_loop = self._parent_loop or await open_loop(self.config.parent_agent)
         try:
             await open_loop(self.agent, self._parent_loop)
@@ -235,6 +249,7 @@ class Session:
                     self._has_loop, self._nested_until = False, 0
                     own = await self.send(post("loops", nonce=self.agent))
                     await self.send(Request("DELETE", f"loops/{own['loop']}"))
+                # Free the lanes that the board has asked for, unless a late request may still need their record.
                 names = [lane.name for lane in self._free_lanes if lane.crowded and not lane.unanswered]
                 self._free_lanes = []
                 for start in range(0, len(names), LANES_PER_REQUEST):
@@ -323,6 +338,7 @@ class Call:
                     if plainer != self.request.body:
                         self.request = replace(self.request, body=plainer)
                         continue
+                # Record the refusal as this node's cause, unless that would hide an earlier try that is in doubt.
                 if not (self.in_doubt and node in self.causes and _only_this_try_failed(answer)):
                     self.causes[node] = refusal(answer)
                 if code == "unauthenticated":
@@ -338,9 +354,11 @@ class Call:
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
                     without_store[node] = answer
                     if len(without_store) >= len(session.nodes):  # The cluster has no store only if all say so.
+                        # Prefer the answer of a node that has a store, because False sorts before True.
                         return min(without_store.values(), key=lambda said: said.get("field") == "no_store")
                     session.members.move_on(node)
                 elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
+                    # An earlier try may have been applied, and this refusal does not tell. So the outcome is unknown.
                     break
                 else:
                     return answer
@@ -368,7 +386,8 @@ class Call:
         except OSError:
             self._excuse(attempt)
             raise
-        # Only an answer that arrives before this try ends can show that nothing was done.
+        # The node must stop waiting for a leader before this try runs out of time. Only then does its answer arrive,
+        # and show that nothing was done.
         leader_wait = min(request.wait + patience * 0.6, 24 * 3600)
         self.headers["Raftboard-Leader-Wait-Ms"] = str(round(leader_wait * 1000))
         self.headers["Raftboard-Known-Members"] = node.members_version
@@ -383,6 +402,7 @@ class Call:
             self.unanswered -= 1
             raise
         finally:
+            # The time that a long poll was meant to wait does not count against the deadline.
             waited = min(now() - sent, self.wait_left)
             self.wait_left -= waited
             self.deadline += waited
@@ -458,7 +478,7 @@ class Call:
 
 
 def _only_this_try_failed(answer: Object) -> bool:
-    """The words of such an answer, that nothing was done, would contradict an earlier try whose answer was lost."""
+    """Whether the answer says that nothing was done. That is true only of this try, and not of an earlier one."""
     return answer.get("code") == "unavailable" and answer.get("proposed") == "no"
 
 

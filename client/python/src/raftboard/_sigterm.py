@@ -14,7 +14,7 @@ Parting = Callable[[], Coro[None]]  # It gives a worker's items back.
 
 _workers: dict[object, tuple[Engine, Parting]] = {}
 _in_main_thread: set[object] = set()
-_ending: list[Future[None]] = []
+_ending: list[Future[None]] = []  # After SIGTERM, this has the clean-up that will end the process.
 
 
 @contextmanager
@@ -40,7 +40,10 @@ def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
 
 
 def handle(*_: object) -> None:
-    """This must not wait, because the code that it interrupts may hold a lock which the engine needs."""
+    """Handle SIGTERM: start giving the items back in the background, after which the process ends.
+
+    This must not wait, because the code that it interrupts may hold a lock which the background thread needs.
+    """
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if workers := list(_workers.values()):
         _ending.append(workers[0][0].clean_up(_end([parting() for _, parting in workers])))

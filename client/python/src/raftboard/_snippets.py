@@ -1,4 +1,4 @@
-"""Messages quote blocking code in backticks. This rewrites it for a caller who uses asyncio."""
+"""Rewrites the code that messages quote in backticks, from the blocking form to the form for asyncio."""
 
 import ast
 import re

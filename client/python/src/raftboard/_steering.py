@@ -16,16 +16,19 @@ from ._transfer import Progress
 
 STEERING_TIME = 600.0  # The node changes all selected items within one request, however many there are.
 
-_UNCHANGED: Any = ...  # None is a value.
+_UNCHANGED: Any = ...  # The default of `value` in `edit`. None cannot be that, because it is a valid value.
 
 
 @dataclass(frozen=True, kw_only=True)
 class Steered(Record):
     """What `cancel`, `retry` or `edit` did. It is false if selected items had to stay as they are.
 
-    `dependents` were cancelled or redone along with the `changed` items. `held` counts the leases that this
-    ended, or the items that an edit left alone. You may not change the `forbidden` items, and a retry
-    `skipped` those that have lost their input or a prerequisite, would wait for themselves, or exceed `max_rounds`.
+    `dependents` counts the items that were cancelled or redone along with the `changed` ones. `held` counts the leases
+    that the call has ended, or for an edit the held items that it left alone. `forbidden` counts the items that you may
+    not change. `skipped` counts the items that a retry left alone, because they have lost their input or a
+    prerequisite, would wait for themselves, or exceed `max_rounds`.
+
+    To retry a done item is to *send back* its result.
     """
 
     changed: int
@@ -34,14 +37,14 @@ class Steered(Record):
     forbidden: int = 0
     skipped: int = 0
     done: int = 0  # Changed items that an edit found done. They keep their results until you retry them.
-    outdated: int = 0  # Done, held and triggered items that keep a result which a retry sent back.
+    outdated: int = 0  # Done, held and triggered items that still rest on a result which a retry has sent back.
     outdated_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     withdrawn: int = 0  # Items that triggers had posted for such a result, and that the retry cancelled.
     children: int = 0  # They were cancelled along with their parents.
     children_left: int = 0  # Unfinished items that the cancelled ones have as children, or waited for.
     children_left_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     dry_run: bool = False
-    left_alone: int = 0  # The sum of those that make it false.
+    left_alone: int = 0  # All selected items that had to stay as they are.
 
     def __bool__(self) -> bool:
         return not self.left_alone
@@ -96,10 +99,10 @@ class SteeringCalls(Client):
     ) -> Steered:
         """Put parked items back into the queue, or those whose `status` is cancelled, done or delayed.
 
-        The next claimant finds the note and the earlier result in `lease.retried`. `dependents` also redoes the done
-        and held items that used a result of these which is or was sent back. With `forget_steps`, the items
-        start afresh instead of resuming after their stored steps; with `status=None`, so do those that wait
-        in the queue. See `cancel` for the rest.
+        The next claimant finds the note and the earlier result in `lease.retried`. With `dependents`, the done and held
+        items that used such an earlier result are redone too, whether this retry or a former one has withdrawn it.
+        With `forget_steps`, the items start afresh instead of resuming after their stored steps. If you also pass
+        `status=None`, the items that wait in the queue start afresh too. See `cancel` for the rest.
         """
         if status is None and not forget_steps:
             status = "parked"  # Without a status, the route only ends delays.
@@ -152,7 +155,8 @@ class SteeringCalls(Client):
         key: str | None,
         body: Object,
     ) -> Steered:
-        if status is not None and not status:  # A list that was computed must not widen the selection.
+        # An empty list may be the result of a computation. It must not select the usual statuses, as None does.
+        if status is not None and not status:
             raise ValueError("status is empty: name a status, or leave it out for the usual ones")
         selection: Object = {"pattern": items} if isinstance(items, str) else {"keys": list(items)}
         if selection.get("keys") == []:

@@ -28,7 +28,8 @@ async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> Asyn
             _raise_fatal(holds())
         raise
     except BaseExceptionGroup as group:
-        for hold in holds() if is_suspension(group) else ():  # `except Suspended` would miss that of a TaskGroup.
+        # A TaskGroup wraps Suspended in a group, which `except Suspended` would miss. So raise a plain one instead.
+        for hold in holds() if is_suspension(group) else ():
             hold.gate.raise_if_suspended()
         raise
 
@@ -81,7 +82,8 @@ async def _wait_for(hold: Hold, calls: list[StepCall]) -> None:
     if hold.ended or hold.loss():
         return
     patience = FINISHING_TIME
-    if time_left := hold.time_left():  # The failure, and the other results of a batch, must still arrive in time.
+    # Use at most half of the remaining time, so that the failure and the other results of a batch arrive in time.
+    if time_left := hold.time_left():
         patience = min(patience, time_left / 2)
     hold.warn(f"the attempt ends once its running steps have finished, or in {patience:.0f} s")
     try:

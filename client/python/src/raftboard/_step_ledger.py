@@ -12,7 +12,9 @@ from typing import Any
 
 from ._engine import now
 
-CONFIRMED_FOR = 0.1  # For so long, a grant or a stored step stands in for a read that shows that the lease holds.
+# Before a step runs, a read normally checks that the lease still holds. For so many seconds after the claim, or after a
+# step was stored, that check is not needed.
+CONFIRMED_FOR = 0.1
 MAX_NAME_BYTES = 256
 
 _NAME = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
@@ -34,11 +36,11 @@ class StepName:
 
     text: str
     calls: int = 0
-    under_way: int = 0
-    shared: bool = False  # Calls have used it side by side, so no stored result could belong to all of them.
-    returned: bool = False
-    stored_here: bool = False
-    forgotten: bool = False
+    under_way: int = 0  # How many of the calls have not ended yet.
+    shared: bool = False  # Calls have used the name side by side, so no stored result could belong to all of them.
+    returned: bool = False  # A call has returned a result.
+    stored_here: bool = False  # This client has sent a result to the board under the name.
+    forgotten: bool = False  # This client has deleted the stored result, because the name is shared.
     writing: asyncio.Lock = field(default_factory=asyncio.Lock)  # Forgetting must not overtake storing.
 
 
@@ -48,7 +50,7 @@ class StepCall:
 
     name: StepName
     started: bool = False  # Its function has been called.
-    orphan: asyncio.Task[Any] | None = None  # It goes on in this task, although its caller was cancelled.
+    orphan: asyncio.Task[Any] | None = None  # The task in which the call goes on after its caller was cancelled.
     ended: Future[None] = field(default_factory=Future)
 
 
@@ -57,17 +59,18 @@ enclosing_calls: ContextVar[tuple[StepCall, ...]] = ContextVar("raftboard_steps"
 
 class StepLedger:
     def __init__(self) -> None:
-        self.fatal: Exception | None = None  # It parks the item, even if the job catches it.
+        self.fatal: Exception | None = None  # An error that parks the item, even if the job catches it.
         self.closed = False  # The attempt has failed, so no step may start.
-        self.failures = 0
-        self.resumed = False  # It has skipped a step of an earlier attempt.
+        self.failures = 0  # How many steps that ran in a task of their own have raised.
+        self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
         self.graph_runs: Counter[str] = Counter()  # By the id of the graph's thread.
-        # No step can exist that this client has not stored: the item had none when a worker was granted it, and the job
-        # has not seen the handle, with which another process could store one.
+        # This is true while the item can have no stored step that this client does not know. For that, the item must
+        # have had none when the worker claimed it. The job also must not have read the lease's handle, with which
+        # another process could store one.
         self.knows_all = False
-        self.confirmed_at = now()
-        self._forks = _forks  # A forked child has the handle without asking for it here.
+        self.confirmed_at = now()  # When the board last showed that the lease holds.
+        self._forks = _forks  # A later fork matters, because the child process gets the handle without reading it.
         self._names: dict[str, StepName] = {}
         self._calls: set[StepCall] = set()
         self._topics: set[object] = set()
@@ -91,7 +94,10 @@ class StepLedger:
         call.ended.set_result(None)
 
     def is_known_new(self, name: StepName) -> bool:
-        """Whether the step can skip its read, because that would neither find a stored result nor be refused."""
+        """Whether a step can run without first asking the board for its stored result.
+
+        That is so if the board would neither have a result, nor refuse the name or the lease.
+        """
         is_new = self.knows_all and self._forks == _forks and name.calls == 1
         is_valid = bool(_NAME.fullmatch(name.text)) and len(name.text.encode()) <= MAX_NAME_BYTES
         return is_new and is_valid and now() - self.confirmed_at < CONFIRMED_FOR

@@ -1,4 +1,7 @@
-"""Runs or replays one step. This happens in the caller's thread, where the user's function must run."""
+"""Runs or replays one step. This happens in the caller's thread, where the user's function must run.
+
+A *hold* is the client's state for one lease. Its `gate` keeps steps from running while the job begins a wait.
+"""
 
 import asyncio
 import inspect
@@ -55,8 +58,8 @@ async def run_step(
 def _may_outlive_caller(hold: Hold, run: Runner) -> bool:
     """Whether the step runs in a task of its own, so that it can finish after a sibling has failed.
 
-    Only a strict board does that, because programs for 0.5.0 may rely on a step running in their own task. A step
-    inside a lock does not, because the lock ends with the task that has taken it.
+    Only a strict board does that, because programs for release 0.5.0 may rely on a step running in its caller's task.
+    A step inside a lock also stays in its caller's task, because the lock ends with the task that has taken it.
     """
     is_async = not isinstance(run, BlockingRunner)
     return is_async and hold.session.config.strict and not is_inside_lock()
@@ -103,7 +106,7 @@ class _Step:
         return await self.run(read(hold, [self.name]))
 
     def _is_from_another_client(self, row: Object) -> bool:
-        """Several programs can adopt the lease of one attempt."""
+        """Whether another program has stored the step in this very attempt. Several programs can adopt one lease."""
         return row["generation"] == self.hold.grant["generation"] and not self.call.name.stored_here
 
     def _replay(self, row: Object) -> Any:
@@ -123,7 +126,8 @@ class _Step:
             raise self._unfit(TypeError(message)) from error
         with self.hold.handing_in():
             value = self._read_back(given, data)
-        if self.hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
+        # A later attempt would skip a stored step, and would then lack the files that the step has written.
+        if self.hold.workspace.files_of_result() != files:
             self._warn("is not stored, because the job's files changed while it ran")
         else:
             await self._hand_in(data)
@@ -148,7 +152,10 @@ class _Step:
             enclosing_calls.set(outer)
 
     def _read_back(self, given: Any, data: bytes) -> Any:
-        """A value of the wrong type is not stored, or every attempt would get it."""
+        """Return the value as a later attempt would get it from JSON.
+
+        If it does not fit `returns`, this raises before the value is stored. Otherwise every attempt would get it.
+        """
         try:
             value = from_json(self.returns, decode(data))
         except Exception as error:
@@ -170,7 +177,8 @@ class _Step:
         try:
             if await self.run.wait_for(storing):  # The lease holds, as surely as a read would show.
                 self.hold.steps.confirmed_at = now()
-        except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
+        # The job is being stopped. It has paid for this result, so the request gets a little more time.
+        except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
             with suppress(Exception):  # The caller must get its own exception.
                 await self.run(linger(storing, PARTING_TIME))
             raise
@@ -178,7 +186,7 @@ class _Step:
             storing.cancel()
 
     async def _store(self, data: bytes) -> bool:
-        """Return whether the board has shown that the lease holds now."""
+        """Store the result. Return whether the answer shows that the lease holds now, which a replayed one does not."""
         async with self.call.name.writing:
             if self.call.name.shared:
                 return False

@@ -36,7 +36,9 @@ class _Waiter(asyncio.Future[None]):
         return self._task.cancel(msg)
 
     def _has_sibling_failed(self) -> bool:
-        if isinstance(sys.exception(), asyncio.CancelledError):  # It is passed on, for example by an inner group.
+        # If a CancelledError is being handled, the cancellation is only passed on, for example by an inner TaskGroup.
+        # The stack then does not show who began it, so check whether another step has failed meanwhile.
+        if isinstance(sys.exception(), asyncio.CancelledError):
             return self._ledger.failures > self._earlier_failures
         modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(inspect.currentframe()))
         return asyncio.TaskGroup.__module__ in modules
@@ -48,7 +50,8 @@ async def in_own_task(work: Callable[[], Awaitable[Any]], ledger: StepLedger, ca
     async def outcome() -> tuple[Any, BaseException | None]:
         try:
             return await work(), None
-        except (Exception, SystemExit, KeyboardInterrupt) as error:  # The last two would end the event loop.
+        # Errors are returned as values, because SystemExit or KeyboardInterrupt in a task would end the event loop.
+        except (Exception, SystemExit, KeyboardInterrupt) as error:
             ledger.failures += 1
             return None, error
 

@@ -12,7 +12,7 @@ from ._differences import class_of, differences, fields_of, is_plain_json
 from ._records import decode, encode
 from ._values import from_json
 
-DEEPEST_PLACE = 8  # A value may hold itself.
+DEEPEST_PLACE = 8  # The search for a bad part stops at this depth, because a value may contain itself.
 LONGEST_FIXED_TUPLE = 4  # A longer one is suggested as tuple[X, ...].
 _PLAIN_ADVICE = "return only the plain data that you need, or name the exact class in `returns` and in each field"
 
@@ -41,7 +41,10 @@ def loss_in(given: Any, back: Any, data: bytes) -> str:
 
 
 def loss_by_refusal(given: Any, data: bytes, refusal: Exception) -> str:
-    """Describe why `returns` refused the JSON of a result. Plain data loses nothing, and may fit the next time."""
+    """Describe why the type in the step's `returns` has refused the JSON of a result.
+
+    Return "" if the result was plain data. It has then lost nothing as JSON, and the next attempt's result may fit.
+    """
     if not any(differences(given, decode(data), "result")):
         return ""
     problem = str(refusal)
@@ -52,7 +55,7 @@ def loss_by_refusal(given: Any, data: bytes, refusal: Exception) -> str:
 
 
 def _advice(given: Any, data: bytes) -> str:
-    """Suggest a type only after it has brought this very result back."""
+    """Say how to keep the result whole. A type for `returns` is suggested only if it restores this very result."""
     with suppress(Exception):  # A class may refuse a value with any exception.
         hint = _hint_for(given)
         found = next(differences(given, from_json(hint, decode(data)), "result"), None)
@@ -81,7 +84,10 @@ def _hint_for(value: Any) -> Any:
 
 
 def _with_parameter(model: Any) -> Any:
-    """A library may leave the parameter of its generic model open, as in ParsedChatCompletion[YourClass]."""
+    """Return a model's class. If that is generic, fill in its parameter, as in ParsedChatCompletion[YourClass].
+
+    A library may leave the parameter open. It is guessed as the first class in the model from another package.
+    """
     generic: Any = class_of(model)
     if len(getattr(generic, "__pydantic_generic_metadata__", {}).get("parameters", ())) != 1:
         return type(model)

@@ -1,4 +1,7 @@
-"""Reads and stores the steps of an item. The coroutines run on the engine, so pass them to a Runner."""
+"""Reads and stores the steps of an item.
+
+The coroutines run on the engine, which is the client's background thread, so pass them to a Runner.
+"""
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
@@ -52,16 +55,18 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
 
 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
-    """Let the commit carry the counts that the board may lack, so that no crash keeps a result and loses its cost."""
+    """Send a request together with the attempt's unsent counts, so that no crash keeps a result and loses its cost."""
     send, reporter = partial(send_patiently, hold, hold.final_loss), hold.session.reporter
     if not (totals := hold.attempt_log.unsent_totals()):
         return await send(request)
     try:
         if not reporter.has_old_node:
+            # Merge the two JSON objects: drop the closing brace of the counts, and the opening one of the body.
             body = b"%b,%b" % (encode(totals.json(with_rising=True))[:-1], request.body[1:])
             with suppress(NoSteps):
                 return await send(replace(request, body=body))
             reporter.note_old_node()
+        # An older node takes no counts in this request, so they go ahead in a report of their own.
         await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
         return await send(request)
     finally:
@@ -70,7 +75,7 @@ async def send_with_counts(hold: Hold, request: Request) -> Object:
 
 async def report_repeat(hold: Hold, name: str) -> None:
     """Tell the board that a step has got another step's result, so that the item's result carries a warning."""
-    with suppress(NoSteps):  # Below feature level 6, the worker's own warning is all.
+    with suppress(NoSteps):  # A cluster below feature level 6 refuses this. Then only the worker's own log warns.
         await send_patiently(hold, hold.final_loss, post(f"claims/{hold.grant['lease']}/steps", repeated=name))
 
 
@@ -99,6 +104,8 @@ async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], reque
                 raise RetryAfter(0, "the worker stopped while a step waited for the board") from error
             if worker and worker.until_empty and full:
                 raise StopWork(f"the board has no room for a step of {hold.name}: {error}") from error
+            # After an unknown outcome, the repeat must have the same idempotency key. After a refusal by a full board
+            # it gets a new key, since the old one could bring the same refusal back. Otherwise the key stays.
             key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else request.key
             request = replace(request, key=key)
             if not failures:

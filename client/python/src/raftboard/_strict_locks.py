@@ -23,12 +23,13 @@ WAIT_LONGER = "leave wait out to wait until the lock is free, or catch raftboard
 LOCK_TOGETHER = "take all paths in one call, as in lock([first, second]), instead of nesting the blocks"
 
 _enclosing: ContextVar[tuple["_Block", ...]] = ContextVar("raftboard_locks", default=())
-_item_blocks: set["_Block"] = set()  # Only the engine touches this and the next.
+# Only the engine, which is the client's background thread, touches the following two sets.
+_item_blocks: set["_Block"] = set()  # The blocks that hold paths for an item, or are asking the board for them.
 _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged lately.
 
 
 class _LeftOut(int):
-    """The released default of `wait` is 0, which a strict board must tell from a caller's own 0."""
+    """The default of `wait`. It equals 0, as in earlier releases, but a strict board can tell it from a caller's 0."""
 
 
 LEFT_OUT = _LeftOut()

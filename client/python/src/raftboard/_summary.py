@@ -18,7 +18,7 @@ class Stuck(Error):
 
 
 class StuckWithoutStore(Stuck, NotDone):
-    """Programs for 0.4.0 expect Stuck for a cluster without a store, and those for 0.5.0 expect NotDone."""
+    """The cluster has no store for files. Programs for 0.4.0 expect Stuck for that, and those for 0.5.0 NotDone."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class WorkSummary(Guiding):
     waiting: int = 0
 
     def __repr__(self) -> str:
-        """A program whose jobs never wait prints what it did with earlier releases."""
+        """Leave out `waiting` if it is 0, so that a program without waits prints the same as with earlier releases."""
         names = [each.name for each in fields(self) if each.repr and (self.waiting or each.name != "waiting")]
         return f"{type(self).__name__}({', '.join(f'{name}={getattr(self, name)}' for name in names)})"
 

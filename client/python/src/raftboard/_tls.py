@@ -68,7 +68,7 @@ class ProfileTLS(TLSFiles):
         super().__init__(cacert, cert, key_file)
 
     def check_cluster(self, cacert: str) -> frozenset[bytes]:
-        """Return the authorities of a file, or raise ValueError if the client trusts none of them yet."""
+        """Return the authorities in a file. Raise ValueError if they have none in common with those trusted so far."""
         saved = read_certificates(cacert)
         if saved.isdisjoint(self._authorities):
             raise ValueError(f"{cacert} now belongs to another cluster, for which you need a new client")
@@ -126,5 +126,8 @@ def _certificates(pem: bytes) -> frozenset[bytes]:
 
 
 def refuses_client(error: BaseException | None) -> bool:
-    """TLS 1.3 refuses a client only after the client has finished its part of the handshake."""
+    """Whether a TLS error means that the server refuses this client.
+
+    Under TLS 1.3, such an error comes only after the client has finished its part of the handshake.
+    """
     return isinstance(error, ssl.SSLError) and bool(_REFUSING_ALERT.search(str(error)))

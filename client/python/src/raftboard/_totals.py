@@ -37,14 +37,14 @@ class Totals:
         return Totals({**self.values, **counts, **not_lowered}, self.rising)
 
     def plus(self, amounts: Mapping[str, float]) -> "Totals":
-        """Add the numbers as they are written, so that three times 0.1 makes 0.3."""
+        """Add the amounts. The sums use the decimal form of each number, so that three times 0.1 makes 0.3."""
         values = dict(self.values)
         for name, amount in amounts.items():
             values[name] = float(Fraction(repr(values.get(name, 0))) + Fraction(repr(amount)))
         return Totals(values, self.rising.union(amounts))
 
     def with_sums_of(self, other: "Totals") -> "Totals":
-        """Take over the totals of the names that have been added to in `other`."""
+        """Return these totals, but take from `other` each total that was built by adding."""
         sums = {name: other.values[name] for name in other.rising}
         return Totals({**self.values, **sums}, self.rising | other.rising)
 

@@ -44,11 +44,14 @@ class TraceCalls(Client):
         """Follow the citations of a key, "KEY@VERSION" or "msg:17" in both directions, or raise NotFound."""
         answer = await self._send(get("trace", ref=ref))
         record = Entry.parse(answer["record"])
-        if ref == record.key and ":" not in ref:  # The key may get a new version between two pages.
+        # A plain key stands for its newest version, which may change between two pages. So ask for this version.
+        # A ref with a colon, such as "msg:17", is not a key.
+        if ref == record.key and ":" not in ref:
             ref = f"{ref}@{record.version}"
         if after := answer.pop("next", None):
             answer["rows"] += [row async for row in self._rows(get("trace", ref=ref, after=after), "rows")]
-        rows = {row["ref"]: row for row in answer["rows"]}.values()  # A new citation pushes a row onto the next page.
+        # Drop duplicates. A citation that is added between two pages makes a row appear on both.
+        rows = {row["ref"]: row for row in answer["rows"]}.values()
         return Trace(
             json=answer,
             record=record,

@@ -1,6 +1,7 @@
 """Moves files in pieces. Each is a request of its own, so a transfer continues on any node and needs little memory.
 
-These coroutines run in the caller's thread, where neither a slow disk nor a callback can hold up a renewal.
+These coroutines run in the caller's thread. So neither a slow disk nor a callback can hold up the renewal of a lease,
+which a background thread sends.
 """
 
 import asyncio
@@ -30,7 +31,7 @@ PIECE_TIME = 2.0
 STORE_TIME = 30.0  # How long a living node may wait for its store.
 UPLOAD_STARTS = 3
 PIECE_REPEATS = 3
-REPEAT_TIME = 10.0  # Less than a node waits for a store that hangs.
+REPEAT_TIME = 10.0  # No piece is repeated after so long. That is less than a node waits for a store that hangs.
 DEFAULT_LIMITS = {"max_item_attachment_bytes": 20 << 30, "max_board_attachment_bytes": 1 << 40}  # As in fsm/pb.
 
 
@@ -57,6 +58,7 @@ class Transfer:
     async def _send(self, request: Request) -> Object:
         """Send a request. If the store refuses a piece, send that again, because the node keeps no copy of it."""
         until, failures = now() + REPEAT_TIME, 0
+        # Only the pieces of an upload are repeated: the first piece once, and a later one up to PIECE_REPEATS times.
         repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
         while True:
             try:
@@ -76,6 +78,7 @@ class Transfer:
         began, size = now(), self._piece_size(request.method)
         answer = await self.send(request)
         took, moved = max(now() - began, 0.001), len(request.piece or ())
+        # A short last piece says little about the link, unless it was slow all the same.
         if moved >= size or (moved >= LEAST_PIECE and took > PIECE_TIME):
             fitting = min(int(moved * PIECE_TIME / took), 4 * size, MAX_BODY_BYTES)
             self._session.piece_sizes[request.method] = max(fitting - fitting % LEAST_PIECE, LEAST_PIECE)
@@ -87,7 +90,8 @@ class Transfer:
         try:
             return await self.upload(found)
         except Error as error:
-            if error.code == "limit_attachments":  # Small files were not checked, and may never fit.
+            # The store is full. `check_limits` skips small files, so check now whether they could ever fit.
+            if error.code == "limit_attachments":
                 await self._check_totals([found])
             raise
 
@@ -98,6 +102,7 @@ class Transfer:
             return
         await self._check_totals(versions)
         if local:
+            # An upload without data makes the node check its limits for the largest file.
             await self.send(_upload_request(max(local, key=lambda file: file.size), 0, b"", ""))
 
     async def _check_totals(self, versions: Sequence[Found]) -> None:
@@ -116,7 +121,10 @@ class Transfer:
         return [self._uploaded[file] if isinstance(file, LocalFile) else file for file in found]
 
     async def upload_unless_posted(self, key: str, found: Found) -> list[Attachment]:
-        """The board only compares the files of an item that it has, so a list that is posted again sends no bytes."""
+        """Upload an item's files, unless the item is on the board already.
+
+        The board only compares the files of an existing item, so their sizes and hashes are enough in that case.
+        """
         new = [file for file in found if isinstance(file, LocalFile) and file not in self._uploaded]
         if not (new and (await self.send(get("keys", pattern=key, limit=1)))["keys"]):
             return await self.upload(found)
@@ -139,6 +147,7 @@ class Transfer:
                 try:
                     answer = await self._send_piece(_upload_request(file, done, data, answer.get("resume", "")))
                 except NotFound as error:
+                    # If the node can no longer resume this upload, begin again, up to `starts` times in all.
                     if error.json.get("field") != "resume" or starts == 1:
                         raise
                     return await self._upload(file, starts - 1)
@@ -159,7 +168,8 @@ class Transfer:
             path = await self._run.compute(make_room, directory, name)
             if await self._run.compute(has_content, path, file):
                 self._progress(name, file.size, file.size)
-            elif os.path.lexists(path):  # Another has chosen the name, and must not replace the caller's files.
+            # Somebody else has chosen the file's name, and must not be able to overwrite the caller's files with it.
+            elif os.path.lexists(path):
                 raise FileExistsError(f"{str(path)!r} exists with other content: remove it, or use another directory")
             else:
                 unfinished = path.with_name(f".raftboard-{secrets.token_hex(8)}")

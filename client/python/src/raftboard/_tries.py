@@ -11,8 +11,8 @@ from ._http import PROBE_TIME, Node
 T = TypeVar("T")
 
 LOOK_EVERY = 0.25
-# The lowest rate, in bytes a second, that is assumed for an upload which a proxy has buffered. Its progress cannot be
-# seen.
+# A proxy may buffer an upload, and the client then cannot see its progress. Such an upload is assumed to move at least
+# so many bytes a second.
 LEAST_RATE = 8 << 10
 STALL_TIME = 30.0  # TCP can pause one connection for so long on a crowded link.
 
@@ -74,6 +74,8 @@ class Try:
 
         Meanwhile, add the time of transfers to `excused`.
         """
+        # `counted` is the moment up to which `excused` is up to date. `moved` is when the try last made progress, or
+        # for a long poll the end of its wait.
         node, counted = self._node, self._began
         while True:
             moved = max(self._began, connection.moved_at())
@@ -88,6 +90,8 @@ class Try:
                 if now() - self._began >= PROBE_TIME and not await self._lives(PROBE_TIME):
                     return
             elif now() - moved >= self._patience:
+                # The try has run out of patience. It goes on if other transfers explain that. It also goes on if a
+                # large transfer may still be moving unseen, for up to `unseen` seconds, and the node is alive.
                 unseen = STALL_TIME if connection.arriving else connection.request_bytes / LEAST_RATE
                 if not self._crowded_out(moved):
                     may_move_unseen = connection.is_large and now() - moved < unseen

@@ -15,11 +15,11 @@ from ._request import post as post_request
 
 @dataclass(frozen=True, kw_only=True)
 class Trigger(Record):
-    """A trigger. `items` is the pattern of the items that it has `posted`.
+    """A trigger. `items` is the pattern of the items that it posts, and `posted` counts them.
 
-    `waiting` counts events whose items are not posted yet, as on a full board. A `removed` trigger is listed
-    only because of those. One that is `catching_up` still goes through what was there before it.
-    While the pattern of a trigger on stalls is stalled, it has a `cause`, and a `reason` with the next command.
+    `waiting` counts the events whose items are not posted yet, as on a full board. A `removed` trigger is still listed
+    while it has such events. `catching_up` says that the trigger still goes through records that are older than itself.
+    A trigger for the event "stalled" has a `cause` while its pattern is stalled. Its `reason` then says what to do.
 
     A schedule has the event "schedule", and its `next` three times unless it is `paused`. While a due time cannot
     be posted, `held_up` is "last_item", "full" or "unreadable", and `reason` explains that.
@@ -63,7 +63,8 @@ class TriggerChange(Record):
     items: str
     changed: bool
     rev: int
-    warning: str = ""  # Set, and logged, if the trigger feeds itself or a rule can hold up its notices.
+    # This is set, and logged, if the trigger's items can trigger it again, or if a queue's rule can hold them up.
+    warning: str = ""
     next: list[str] = field(default_factory=list, hash=False)  # The next three times of a schedule that runs.
     paused: bool = False
     paused_by: str = ""
@@ -105,8 +106,9 @@ class TriggerCalls(Client):
         to is parked; the default is 8. Adding the same trigger again changes only its `max_depth`, if you give one.
         Another one of that name raises an Error. The caller must be an orchestrator or an operator.
 
-        The event "stalled" posts one item with a `cause` and a `reason` when `on` has had work that could be due, but
-        no completion, for `stalled_for` seconds. The default is 900, and adding the trigger again can change it.
+        The event "stalled" posts one item if the queue `on` has had work to do for `stalled_for` seconds, but no item
+        was completed. That item has a `cause` and a `reason`. The default of `stalled_for` is 900, and adding the
+        trigger again can change it.
 
         With `cron` or `every` in place of `on`, it is a schedule, which posts one item for each due time. `cron` is
         an expression such as "0 22 * * *" in the zone `tz`, by default UTC, and `every` is in whole seconds. The input
@@ -118,7 +120,8 @@ class TriggerCalls(Client):
         if is_schedule and event == "write":
             event = "schedule"
         body: Object = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
-        body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1  # 0 is not the default.
+        # The node would read 0 as "use the default". So 0 is sent as -1, which the node refuses.
+        body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1
         body |= dict(cron=cron, tz=tz, every_ms=_period_ms(every), value=value, paused=paused or None)
         request = post_request("triggers", **body)
         feature = _features.SCHEDULES if is_schedule else _features.TRIGGERS

@@ -49,7 +49,7 @@ class NoLeases(list[Any]):
 
 
 def answer_of(value: Observed) -> Any:
-    """Return the members behind a value, which does not count as a look at it."""
+    """Return the JSON or the attributes behind a value. This does not count as the program's look at the value."""
     return vars(value).get("json", vars(value))
 
 

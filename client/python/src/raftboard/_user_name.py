@@ -1,4 +1,4 @@
-"""The name of a caller that has no credential and states no name. The rule is that of the command line."""
+"""The name of a caller that has no credential and states no name. The command line derives it in the same way."""
 
 import getpass
 import hashlib
@@ -24,7 +24,7 @@ def own_uid() -> int:
 
 
 def name_for(account: str, uid: int) -> str:
-    """The uid is -1 on Windows, where a hash keeps the users apart."""
+    """Derive a name from the account, or else from the uid. Windows has the uid -1, so there the account is hashed."""
     if name := _folded(account):
         return name
     return f"uid-{uid}" if uid >= 0 else f"user-{hashlib.sha256(account.encode()).hexdigest()[:8]}"

@@ -29,11 +29,13 @@ def to_json(value: Any) -> Any:
         return value.isoformat()
     if isinstance(value, timedelta):
         return value.total_seconds()
-    if isinstance(value, Path) and not value.anchor:  # A worker on another system may read it.
+    # A relative path gets forward slashes, because a worker on another system may read it.
+    if isinstance(value, Path) and not value.anchor:
         return value.as_posix()
     if isinstance(value, UUID | PurePath):
         return str(value)
-    # A longer one is an integer that `decode` has read, and writing it back must not turn it into a text.
+    # A Decimal becomes a text, unless it has more than 640 digits. Such a Decimal stands for a huge integer that was
+    # read from the board. Writing it back must not turn it into a text, so it is refused below.
     if isinstance(value, Decimal) and value.adjusted() < 640:
         return str(value)
     advice = "use lists, dicts, dataclasses or Pydantic models, and attach binary data as a file"
@@ -41,7 +43,7 @@ def to_json(value: Any) -> Any:
 
 
 def _field_to_json(value: Any) -> Any:
-    """A field has a declared type, so its sets and keys can be restored."""
+    """Convert a field of a dataclass. Sets and keys of any type are allowed, since its declared type restores them."""
     if isinstance(value, Mapping):
         return {_field_to_json(key): _field_to_json(member) for key, member in value.items()}
     if isinstance(value, Set):  # In a fixed order, so that a repeated post is identical.
@@ -63,7 +65,9 @@ def from_json(hint: Any, value: Any) -> Any:
         for member in members:
             with suppress(Exception):  # A validator may raise anything at another class's fields.
                 fits.append(from_json(member, value))
-        if len(fits) > 1 and isinstance(value, dict):  # A class may ignore fields, or fill them in.
+        # Several classes may accept the dict, because a class can ignore fields or fill them in.
+        # Prefer the classes that have exactly its fields.
+        if len(fits) > 1 and isinstance(value, dict):
             fits = [fit for fit in fits if set(_field_to_json(fit)) == set(value)] or fits
             if len(set(map(type, fits))) > 1:
                 raise TypeError(f"{value!r:.80} fits several types of {hint}: give each a field with its own Literal")
@@ -80,6 +84,7 @@ def from_json(hint: Any, value: Any) -> Any:
 
 
 def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
+    # This returns NotImplemented if the value does not fit `kind`. `members` are its parameters, as in list[int].
     if hasattr(kind, "model_validate_json"):
         return _model(kind, value)
     if is_typeddict(kind) and isinstance(value, dict):
@@ -87,6 +92,7 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
     if hasattr(kind, "__dataclass_fields__") and isinstance(value, dict):
         hints = get_type_hints(kind)
         found = {name: from_json(hints.get(name, Any), member) for name, member in value.items()}
+        # The constructor does not take fields with init=False, so those are set afterwards.
         late = {field.name: found.pop(field.name) for field in fields(kind) if not field.init and field.name in found}
         made = kind(**found)
         for name, member in late.items():
@@ -103,6 +109,8 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         pairs = {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
         return kind(pairs) if kind in (Counter, OrderedDict) else pairs
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
+        # Find one type for each element. A named tuple has them in its fields, and tuple[int, str] in `members`.
+        # Any other collection repeats its first parameter.
         if hasattr(kind, "_fields"):
             members = tuple(get_type_hints(kind).get(name, Any) for name in kind._fields)
         elif not (kind is tuple and members and ... not in members):
@@ -114,10 +122,12 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
 
 def _model(kind: Any, value: Any) -> Any:
     validate = kind.model_validate_json
-    options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
+    # The JSON has each field under its name, and not its alias. Pydantic can be told so since its release 2.11.
+    options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}
     try:
         model = validate(json.dumps(value), **options)
     except ValueError as refusal:
+        # The clients of model providers do not validate a server's response, so such a response is rebuilt unchecked.
         if not (is_answer_class(kind) and has_shape_of(kind, value, refusal)):
             raise
         model = kind.model_construct(**value)

@@ -29,14 +29,14 @@ class JobWaitCalls(Client):
             yield Awaited.parse(row)
 
     async def asked(self) -> AsyncIterator[Awaited]:
-        """Iterate over the items for which a job waits until their `assignee` answers. `input` is the question."""
+        """Iterate over the questions that jobs wait for. Each is an item whose `assignee` must answer its `input`."""
         async for row in self._wait_rows(get("asked"), "items"):
             yield Awaited.parse(row)
 
     async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
         """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error.
 
-        Pass what `asked` has returned, and the answer is refused if the question has changed since.
+        If `key` is what `asked` has returned, the answer is refused in case the question has changed since.
         If the job that asked has ended, or is parked or past its timeout, a warning says so.
         """
         if not isinstance(key, str | Awaited | Result):

@@ -39,6 +39,8 @@ class WaitGate:
         """Let a step or a post begin. Call `leave` afterwards, also if this raises."""
         admission: Future[None] | None = None
         with self._lock:
+            # Even a shut gate admits a call that a running step may be waiting for. That is a call from inside a step,
+            # or any call after `admit_while_busy`.
             may_slip_in = self._running and (is_inside_step or self._admits_while_busy)
             if self._is_shut and not may_slip_in:
                 admission = self._held_back[call] = Future()
@@ -84,7 +86,10 @@ class WaitGate:
             admission.set_result(None)
 
     def begin_wait(self, name: str, *, is_sleep: bool) -> str:
-        """Note a wait until `end_wait`, or say why it does not fit with the attempt's other waits."""
+        """Record that a wait is under way until `end_wait`, and return "".
+
+        If the wait conflicts with another wait of the attempt, return the problem instead.
+        """
         with self._lock:
             if name in self._names:
                 return (
@@ -104,10 +109,11 @@ class WaitGate:
 
 
 def _excuse_current_task() -> None:
-    """A suspended job no longer awaits its other tasks, and asyncio would log the Suspended of each as an error."""
+    """Keep asyncio from logging this task's Suspended as an error. A suspended job no longer awaits its other tasks."""
     with suppress(RuntimeError):  # This thread has no event loop.
         if task := asyncio.current_task():
-            task.remove_done_callback(_retrieve_exception)  # The task of a slot serves many jobs.
+            # Remove the callback first, so that it is there only once. A worker runs many jobs in the same task.
+            task.remove_done_callback(_retrieve_exception)
             task.add_done_callback(_retrieve_exception)
 
 

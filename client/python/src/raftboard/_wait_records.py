@@ -51,7 +51,7 @@ class Wait(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Awaited(Record):
-    """An item that the job of `parent` waits for or has posted as its `child`. `by` has completed it.
+    """An item that the job of `parent` waits for, or has posted as its `child`. `by` is who completed it.
 
     After a wait, `status` is done, parked, cancelled, timed_out, missing, removed or wrong_person.
     `reason` says why it is not done, and `unreadable` why you cannot have its result.
@@ -90,8 +90,9 @@ class WaitResults(dict[str, Any]):
     """The results of the done items by key, in the order in which the wait named them.
 
     `rows` has an Awaited for each key, and `failed` only those of the items that are not done.
-    With the result of a single key, or one person's answer other than True, `if results:` raises Permanent:
-    test `results[key]`.
+
+    `if results:` would be true even if the awaited answer is no. So that test raises Permanent in two cases: if the
+    wait was for a single key, or if its one result is a person's answer other than True. Test `results[key]` instead.
     """
 
     rows: dict[str, Awaited]
@@ -100,6 +101,7 @@ class WaitResults(dict[str, Any]):
 
     @classmethod
     def _of(cls, keys: Sequence[str], rows: Iterable[Object], *, is_bare_key: bool) -> Self:
+        # `is_bare_key` says that the wait was given a single key, and neither a list nor a pattern.
         found = {row["key"]: Awaited.parse(row) for row in rows}
         finder = KeyFinder(found, {key for key in keys if "*" in key})
         order = (match for key in keys for match in (sorted(finder.matches(key)) if "*" in key else [key]))
@@ -112,7 +114,7 @@ class WaitResults(dict[str, Any]):
         return results
 
     def __bool__(self) -> bool:
-        # Modules such as json and logging ask any dict whether it is empty.
+        # The standard library may test the truth without an error, because json and logging do that with any dict.
         asker = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
         if self._is_of_one and asker not in sys.stdlib_module_names:
             raise Permanent(

@@ -23,15 +23,15 @@ from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
 P = ParamSpec("P")
 
 LOOK_EVERY = 0.01
-HOLD_BACK_TIME = 10.0  # After so long, new steps and posts may start again, in case a running one needs them.
+HOLD_BACK_TIME = 10.0  # A wait holds back new steps and posts only for so long, in case a running step needs them.
 TELL_AFTER = 60.0
-FAILING_TIME = 0.25  # For the exception of a step to reach the top of its job.
-UNWINDING_TIME = 10.0  # For the `finally` blocks of a suspended job. Then its worker stops it.
+FAILING_TIME = 0.25  # The time that the exception of a step gets to reach the top of its job.
+UNWINDING_TIME = 10.0  # The time that a suspended job gets for its `finally` blocks. Then its worker stops it.
 MAX_MARK_WARNINGS = 10
 
 _LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
 _START_AFRESH = "; then start the job afresh with board.retry({key!r}, forget_steps=True)"
-_HINTS = {  # A node words its hints for HTTP.
+_HINTS = {  # These replace the node's own hints, which are written for callers of HTTP.
     "other_wait": "every run must post the same children in the same order: make what varies with lease.step, "
     "let parallel posts differ in their values, give each wait its own name, and let parallel waits name keys"
     + _START_AFRESH,
@@ -47,7 +47,10 @@ class _WaitCall:
 
 
 def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
-    """Note a lease's wait when it is called, because a coroutine that nobody awaits runs no code."""
+    """Make a lease's method record each wait as unfinished as soon as it is called.
+
+    That cannot happen inside the coroutine, because a coroutine runs no code if the job forgets to await it.
+    """
 
     @wraps(method)
     def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
@@ -59,7 +62,9 @@ def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
             token.has_started = True
             try:
                 return await method(*args, **options)
-            except WaitFailed:  # asyncio.gather raises the first failure, and leaves the other waits running.
+            # asyncio.gather raises the first failure, and leaves the other waits running. Those are not the job's
+            # mistake, so they no longer count as unfinished.
+            except WaitFailed:
                 for other in list(unfinished):
                     if other.has_started:
                         unfinished.pop(other, None)
@@ -76,6 +81,7 @@ def refuse_unfinished_waits(hold: Hold) -> None:
     """Make an attempt park its item if it is about to succeed although one of its waits is not over."""
     if not (hold.ended or hold.gate.suspended_at):
         for name in hold.gate.unfinished.copy().values():
+            # This stores the error in `hold.steps.fatal`, which the caller raises.
             _refusal(hold, name, "was not over when the job ended: write `await` before it, or await its task")
 
 
@@ -114,7 +120,10 @@ def _route(hold: Hold) -> str:
 
 
 def _millis_of(duration: object) -> int | None:
-    """A job that computes the time until a deadline gets a negative one when it runs again."""
+    """Convert a duration to milliseconds. A negative one counts as 0.
+
+    A job that computes the time until a deadline gets a negative duration when it runs again after that deadline.
+    """
     seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
     if not (isinstance(seconds, int | float) and math.isfinite(seconds)):
         raise TypeError(f"{duration!r:.60} is no duration: give a number of seconds, as in sleep('pause', 3600)")
@@ -171,7 +180,10 @@ async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
 
 
 async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
-    """This runs on the engine. It reads all pages before the next wait can give the lease back."""
+    """Send a wait to the board, and return the answer. This runs on the engine, the client's background thread.
+
+    An attempt's waits go one at a time. All pages of this answer are read before the next wait can give the lease back.
+    """
     async with hold.gate.one_wait_at_a_time:
         if hold.gate.suspended_at:
             return {}
@@ -213,7 +225,9 @@ async def _let_calls_finish(hold: Hold, name: str) -> None:
             running = ", ".join(sorted(call.name.text for call in hold.steps.running())) or "a post"
             hold.warn(f"the wait {name} keeps its slot until these have finished, so they must not need it: {running}")
         await asyncio.sleep(LOOK_EVERY)
-    if gate.failed_calls > earlier_failures:  # The failure would otherwise show only once the wait is over.
+    # A step or post has just failed. Give its exception time to end the attempt, or the failure would show only after
+    # the wait.
+    if gate.failed_calls > earlier_failures:
         await asyncio.sleep(FAILING_TIME)
 
 
@@ -258,6 +272,7 @@ async def _suspend(hold: Hold, name: str) -> None:
 
 async def _all_rows(hold: Hold, name: str, page: Object) -> list[Object]:
     rows = list(page.get("items", ()))
+    # The answer to a failed wait has no rows, so in that case the first page is read too.
     while "problem" in page or page.get("next"):
         page = await send_patiently(hold, hold.final_loss, get(_route(hold), name=name, after=page.get("next")))
         rows += page["items"]
