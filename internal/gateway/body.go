@@ -47,7 +47,9 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 	case err != nil:
 		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
 			Message: "the body cannot be read: " + err.Error(), Hint: "send the request again"})
-	case tooDeep(body) && !r.URL.Query().Has("text"): // routes that parse the body refuse that parameter first
+	// With the parameter "text", the body is plain text and may have any brackets. That is no way around the limit, because the routes
+	// that parse the body refuse the parameter first.
+	case tooDeep(body) && !r.URL.Query().Has("text"):
 		problem.Write(w, &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Limit: maxBodyDepth,
 			Message: fmt.Sprintf("the body is nested deeper than %d levels", maxBodyDepth), Hint: "flatten the value, or store it as a string"})
 	default:

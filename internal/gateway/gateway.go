@@ -123,7 +123,8 @@ func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result
 	return nil, refused
 }
 
-// refuseUnread answers without waiting for the body, which net/http does only on a connection that closes.
+// refuseUnread answers without reading the body. Under HTTP/1, net/http would first wait for the body, unless the connection is to be
+// closed.
 func refuseUnread(w http.ResponseWriter, r *http.Request, refused *boardpb.Result) {
 	if r.ContentLength != 0 && r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")

@@ -22,6 +22,7 @@ func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
 			Message: fmt.Sprintf("this node does not answer to the host name %+.100q", host),
 			Hint:    "use the node's own address; behind a proxy, start the node with --http-host NAME"}
 	}
+	// For a browser, "same-site" still means another origin, such as a sibling subdomain. The node's own pages are "same-origin".
 	site := r.Header.Get("Sec-Fetch-Site")
 	otherPage := site == "cross-site" || site == "same-site"
 	for _, origin := range r.Header["Origin"] {
@@ -58,8 +59,9 @@ func (g *gateway) isProxyOrigin(origin string) bool {
 	return slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
 }
 
-// anyPageCanPost tells whether a write may come from a page on another port of a proxy's name. Browsers send no Sec-Fetch-Site
-// over plain HTTP. But before such a page sends JSON, a token or another method, they ask for a permission that no node grants.
+// anyPageCanPost tells whether a write may come from a page on another port of a proxy's name. Browsers send no Sec-Fetch-Site over
+// plain HTTP. But before such a page sends JSON, a token or another method, they ask for permission (a CORS preflight), which no node
+// grants. So only a POST without JSON or a token is suspect.
 func anyPageCanPost(r *http.Request) bool {
 	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	return r.Method == http.MethodPost && r.Header.Get("Sec-Fetch-Site") != "same-origin" &&

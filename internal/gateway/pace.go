@@ -37,7 +37,7 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 type streamedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
-	due     int // bytes that must arrive
+	due     int // bytes that must arrive before the time in the field within is used up
 	within  time.Duration
 }
 

@@ -41,6 +41,7 @@ func Trace(rev uint64, t *wirepb.TraceAnswer) Object {
 func traceRow(row *wirepb.TraceRow) Object {
 	o := Obj("ref", row.GetRef(), "cites_it", row.GetCitesIt(), "distance", row.GetDistance())
 	switch e := row.GetEntry(); {
+	// A phase or a lease never has an entry, so a missing entry does not mean that it is gone.
 	case strings.HasPrefix(row.GetRef(), "phase:"), strings.HasPrefix(row.GetRef(), "lease:"):
 	case e == nil:
 		o.Add("gone", true)
@@ -57,6 +58,7 @@ func traceRow(row *wirepb.TraceRow) Object {
 }
 
 // Why explains the state of a key or a phase.
+// commandOf returns the command to suggest for a row.
 func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirepb.WhyRow) string) Object {
 	o := Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
 	o.AddSet("running", Attempt(answer.GetRunning()))

@@ -39,9 +39,8 @@ func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
 	return total, strings.Join(parts, ", ")
 }
 
-// StillToPost has the members that say what triggers will add to a queue. owed counts the items
-// that wait for room on the board, and feeders are the items whose completion will make a trigger
-// post more.
+// StillToPost returns the JSON members that say what triggers will add to a queue. "owed" counts the items that wait for room on the
+// board, and "feeders" counts the items whose completion will make a trigger post more.
 func StillToPost(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("owed", q.GetOwed())
 	if f := q.GetFeeders(); f != nil {
@@ -101,7 +100,7 @@ func Posted(rows int, posted client.Posted) Object {
 	return o
 }
 
-// Removed has the members that say how many items of a pattern were removed. They are absent if none were.
+// Removed returns the JSON members that say how many items of a pattern were removed. They are absent if none were.
 func Removed(r *wirepb.RemovedCount) Object {
 	if RemovedText(r) == "" {
 		return nil

@@ -36,7 +36,7 @@ func Entry(e *boardpb.Entry, withValue bool) Object {
 	return o
 }
 
-// Lease is one row of claims.
+// Lease is one row in a listing of claims.
 func Lease(row *wirepb.LeaseRow) Object {
 	l := row.GetLease()
 	o := Obj("key", l.GetKey(), "state", LeaseWord(l), "generation", l.GetGeneration())
@@ -99,7 +99,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	return o
 }
 
-// LeaseAt makes a row for a bare lease at the board time now. Without the times, the row would say
+// LeaseAt wraps a lease in a row, and computes the row's times from now, which is a board time. Without the times, the row would say
 // that the lease has run out.
 func LeaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
 	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
@@ -146,6 +146,7 @@ func Event(e *boardpb.Event) Object {
 		o.Add("code", EnumWord(e.GetCode().String(), "CODE_"))
 	}
 	reason := e.GetReason()
+	// The event of a refused write to a shared file has no code. Its reason is "OPERATION: OUTCOME" instead, which is split here.
 	if operation, outcome, refused := strings.Cut(reason, ": "); refused && e.GetKind() == boardpb.Kind_KIND_SENT && e.GetCode() == boardpb.Code_CODE_UNSPECIFIED {
 		o.Add("code", outcome)
 		reason = operation

@@ -77,6 +77,7 @@ func Result(r *boardpb.Result) Object {
 		}
 	}
 	AddRefusal(&o, r)
+	// "results" must be added last, because this loop appends to the last member of o.
 	for _, inner := range r.GetResults() {
 		results, _ := o.Get("results").([]Object)
 		if results == nil {

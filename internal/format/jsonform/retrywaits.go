@@ -6,7 +6,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// RetryWaits has the members that list the failed items which wait, if there are any. word spells a hint for the caller's interface.
+// RetryWaits returns the JSON members that list the failed items that wait for a retry, if there are any. The function word turns a hint
+// into text for the caller's interface.
 func RetryWaits(waits *wirepb.RetryWaits, word func(*boardpb.Wording) string) (o Object) {
 	o.AddSet("retry_waits", Each(waits.GetGroups(), func(w *wirepb.RetryWait) Object {
 		row := Obj("pattern", w.Pattern, "items", w.Items, "rides_out", w.RidesOut, "ends_in_ms", w.EndsInMs)
@@ -21,7 +22,7 @@ func RetryWaits(waits *wirepb.RetryWaits, word func(*boardpb.Wording) string) (o
 	return o
 }
 
-// retries says how much of its time for retries an item has used. It is nil unless a worker with such a time has failed the item.
+// retries says how much of the time of --retry-for an item has used. It is nil unless the item has failed on a worker with that flag.
 func retries(r *boardpb.Retries) Object {
 	if r.GetFailures() == 0 {
 		return nil

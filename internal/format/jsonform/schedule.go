@@ -14,7 +14,7 @@ func TriggerAdded(name string, res *boardpb.Result, rows []*wirepb.TriggerRow) O
 	return o
 }
 
-// addSchedule adds nothing for another kind of trigger.
+// addSchedule adds the members that describe a schedule. It adds nothing for another kind of trigger.
 func (o *Object) addSchedule(row *wirepb.TriggerRow) {
 	s := row.GetTrigger().GetSchedule()
 	o.AddSet("cron", s.GetCron())

@@ -60,7 +60,7 @@ type schemaNamespace struct {
 	KeepResults   bool         `json:"keep_results" yaml:"keep_results"`
 }
 
-// Settings converts the schema. It checks only the words, and the board checks the rest.
+// Settings converts the schema. It checks only what the conversion needs, such as the names of modes. The board checks the rest.
 func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 	if max(uint64(f.MaxFileBytes), uint64(f.MaxFilesBytes), uint64(f.FileWindowMS), uint64(f.MaxFileWaitMS)) > math.MaxUint32 {
 		return nil, errors.New("max_file_bytes, max_files_bytes, file_window_ms or max_file_wait_ms is below 0 or far too large")
@@ -90,12 +90,12 @@ func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 	return s, nil
 }
 
-// EverySurface names what a board can be without.
+// EverySurface lists the names of the surfaces: the optional parts of a board, which the setting "without" turns off.
 func EverySurface() string {
 	return strings.Join(slices.Sorted(maps.Values(boardpb.SurfaceNames())), ", ")
 }
 
-// ParseSurfaces reads the names of those that a board is without.
+// ParseSurfaces reads the names of surfaces in the setting "without".
 func ParseSurfaces(words []string) (out []boardpb.Surface, err error) {
 	known := boardpb.SurfaceNames()
 	for _, word := range words {

@@ -60,7 +60,7 @@ func CancelledNow(s *wirepb.StatsAnswer) (n uint64) {
 	return n
 }
 
-// addUsage adds how a namespace is used; what nothing is leased in has no lease.
+// addUsage adds how a namespace is used. A namespace without leases gets no members about them.
 func addUsage(o *Object, one *wirepb.SpaceStats) {
 	u := one.GetUsage()
 	o.AddSet("conflicts", u.GetConflicts())

@@ -87,7 +87,8 @@ func QueueSet(res *boardpb.Result, rows []*wirepb.RuleRow) Object {
 	return o
 }
 
-// QueueSteering has the members that say how a queue is steered. They are absent if it is not.
+// QueueSteering returns the JSON members that say what holds back or will add to a queue, such as its rules and triggers. Members with
+// nothing to say are absent.
 func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("open", q.GetOpen())
 	o.AddSet("for_others", q.GetForOthers())

@@ -83,7 +83,7 @@ func PathLock(l *boardpb.PathLock) Object {
 	return o
 }
 
-// Locks is a page of the locks on paths. Result gives the answer to taking some.
+// Locks is a page of the locks on paths. The answer to a request for locks is made by the function Result.
 func Locks(rev uint64, page *wirepb.LocksAnswer) Object {
 	o := Obj("rev", rev, "locks", Each(page.GetLocks(), PathLock), "waiting", Each(page.GetWaiting(), PathLock))
 	o.AddSet("has_more", page.GetNext() != "")
@@ -91,7 +91,8 @@ func Locks(rev uint64, page *wirepb.LocksAnswer) Object {
 	return o
 }
 
-// Unlocked counts the locks that an unlock ended and those of others that it left, and lists the first of the latter.
+// Unlocked is the answer to an unlock. It counts the locks that have ended, and the locks of others that stay. It lists the first few
+// that stay.
 func Unlocked(res *boardpb.Result) Object {
 	o := Obj("outcome", Word(res), "unlocked", res.GetTally().GetChanged(), "rev", res.GetRev())
 	o.AddSet("held_by_others", res.GetTally().GetForbidden())

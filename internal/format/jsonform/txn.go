@@ -186,6 +186,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 		out.Op, n = &boardpb.TxnOp_Set{Set: set}, n+1
 	}
 	if w := o.Append; w != nil {
+		// An append takes no if_version. A count of 0 makes the caller refuse the operation.
 		if w.IfVersion != nil && string(w.IfVersion) != "null" {
 			return out, 0
 		}
@@ -224,7 +225,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	return out, n + files
 }
 
-// file fills in an operation on files, and counts how many o names.
+// file sets out.Op if o is an operation on a shared file. It returns how many such operations o contains.
 func (o txnOp) file(out *boardpb.TxnOp) (n int) {
 	if o.FileCreate != nil {
 		out.Op, n = &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}, n+1

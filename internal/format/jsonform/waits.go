@@ -61,5 +61,5 @@ func Asked(page *wirepb.WaitsAnswer) Object {
 	return o
 }
 
-// Suspended is the answer to a wait that has given its item back.
+// Suspended is the answer to a wait that is not over yet. The job's attempt has ended, and the job runs again after the wait.
 func Suspended(key, name string) Object { return Obj("suspended", true, "key", key, "name", name) }

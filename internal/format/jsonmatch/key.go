@@ -13,6 +13,7 @@ func AppendKey(key []byte, value any) []byte {
 	if kind == kindNumber {
 		n := number(value)
 		key = binary.BigEndian.AppendUint64(key, orderedBits(n))
+		// Those bits settle the order. Only a larger number also needs its digits, because several round to one float.
 		if math.IsNaN(n) || math.Abs(n) < exactBelow {
 			return key
 		}

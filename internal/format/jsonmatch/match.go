@@ -66,6 +66,7 @@ func Compile(conditions []string) (func(any) bool, error) {
 	}, check(all)
 }
 
+// check refuses a condition that has an unknown operator, or an ordering operator without a number.
 func check(wanted any) (err error) {
 	elements, _ := wanted.([]any)
 	members, _ := wanted.(map[string]any)
@@ -95,6 +96,7 @@ func matches(value, wanted any) bool {
 				return false
 			}
 		}
+		// The empty condition {} matches only objects. Operators such as $gt can also match other values.
 		return isObject || len(w) > 0
 	}
 	return Compare(value, wanted) == 0
@@ -134,7 +136,7 @@ func Compare(a, b any) int {
 	kindB, textB, partsB := sortKey(b)
 	bothNumbers := kindA == kindNumber && kindB == kindNumber
 	if bothNumbers && (number(a) != number(b) || math.Abs(number(a)) < exactBelow) {
-		return cmp.Compare(number(a), number(b)) // long ids can round to one float, so their digits decide below
+		return cmp.Compare(number(a), number(b)) // otherwise two long ids may have rounded to one float, and their digits decide below
 	}
 	return cmp.Or(kindA-kindB, strings.Compare(textA, textB), slices.CompareFunc(partsA, partsB, Compare))
 }

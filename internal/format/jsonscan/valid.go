@@ -32,7 +32,8 @@ func hasControl(content []byte) bool {
 	return false
 }
 
-// hasBadEscape takes what precedes a closing quote, so the backslash of an escape is never its last byte.
+// hasBadEscape looks for an invalid escape in a string. content ends before the closing quote, so a letter follows the backslash of each
+// escape.
 func hasBadEscape(content []byte) bool {
 	for {
 		at := bytes.IndexByte(content, '\\')

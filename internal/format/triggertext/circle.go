@@ -10,9 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Warning returns the first of these that applies to a trigger, or "": a rule can hold up its
-// notices, it is a paused schedule, or its own items fire it again. For the last, it names a
-// shortest cycle of triggers.
+// Warning returns the first of these that applies to a trigger, or "": the node warns that a queue's rule can hold up the items that it
+// posts, it is a paused schedule, or its own items fire it again. For the last, it names a shortest cycle of triggers.
 func Warning(rows []*wirepb.TriggerRow, name string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), (*wirepb.TriggerRow).GetRemoved)
 	first := slices.IndexFunc(rows, func(row *wirepb.TriggerRow) bool { return row.Trigger.GetName() == name })
@@ -25,6 +24,7 @@ func Warning(rows []*wirepb.TriggerRow, name string) string {
 	if paused := Paused(rows[first : first+1]); paused != "" {
 		return paused
 	}
+	// This is a breadth-first search. For each trigger that it has reached, ways holds the chain of names that leads there.
 	ways := map[int]string{first: name}
 	for todo := []int{first}; len(todo) > 0; todo = todo[1:] {
 		for next, row := range rows {
@@ -44,6 +44,7 @@ func Warning(rows []*wirepb.TriggerRow, name string) string {
 // fires tells whether posting or ending an item of the trigger from is an event of the trigger to.
 // The key of such an item is from.Post followed by a number, so fires tries each first digit.
 func fires(from, to *boardpb.Trigger) bool {
+	// The events up to PARKED are write, done and parked, which are those that an item causes.
 	return to.Event <= boardpb.TriggerEvent_TRIGGER_EVENT_PARKED &&
 		strings.ContainsFunc("123456789", func(digit rune) bool { return keyset.Match(to.On, from.Post+string(digit)) })
 }

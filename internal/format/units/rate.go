@@ -9,7 +9,7 @@ import (
 
 const day = 24 * time.Hour
 
-// ParseRate reads how many grants a time allows, such as 100/m, 3/hour or 5/10s. "0" and "none" mean no limit,
+// ParseRate reads a limit on how many items may start in a period, such as 100/m, 3/hour or 5/10s. "0" and "none" mean no limit,
 // and so does a count of 0; both results are then 0. The time is a whole number of milliseconds, up to 366 days.
 func ParseRate(text string) (count uint32, per time.Duration, err error) {
 	number, window, found := strings.Cut(strings.TrimSpace(text), "/")

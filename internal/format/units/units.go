@@ -25,6 +25,7 @@ func ParseSize(text string) (uint64, error) {
 	if m[3] != "" {
 		step.SetInt64(1024)
 	}
+	// The index is the unit's power: 1 for k, up to 4 for t, and 0 without a unit.
 	for range strings.Index("_kmgt", strings.ToLower(m[2])) {
 		size.Mul(size, step)
 	}

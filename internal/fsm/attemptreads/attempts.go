@@ -28,6 +28,7 @@ func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
 	for _, p := range attempts.Listed(l) {
 		a := Attempt{Grant: p, Log: b.AttemptLog(l.Key, p.Generation)}
 		if a.Log == nil {
+			// The log with the empty key is a marker, which holds the time of the newest log that the board has dropped.
 			a.Log, a.LogGone = attempts.Derived(b, l, p), cmp.Or(p.EndedWallMs, l.AcquiredWallMs) <= b.AttemptLog("", 0).GetWallMs()
 		}
 		for _, counted := range item.GetAttempts() {
@@ -44,8 +45,8 @@ func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
 // maxSumNames names are only counted, under omittedCounts, which is not a valid name for a real count.
 const maxSumNames, omittedCounts = 64, "(omitted)"
 
-// SumsOf adds up the counts of all attempts at the items of a pattern, by name. The first 64 names that it meets get
-// their whole sums, and "(omitted)" says how many counts have other names.
+// SumsOf adds up the counts of all attempts at the items of a pattern, by name. The first 64 names that it meets get their whole sums,
+// and "(omitted)" says how many counts have other names.
 func SumsOf(b *state.Board, pattern string) []*boardpb.Count {
 	all := sums{}
 	if p, why := state.ParsePattern(pattern); why == "" {
@@ -66,6 +67,7 @@ func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) s
 			}
 			was := s[name]
 			sum := was[0] + n
+			// This is Neumaier's compensated summation: the second term is what the addition has lost by rounding.
 			s[name] = [2]float64{sum, was[1] + (max(was[0], n) - sum + min(was[0], n))}
 		}
 	}

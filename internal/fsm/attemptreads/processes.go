@@ -45,6 +45,7 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 		p := Process{Place: proto.CloneOf(l.Process), Health: crew.HealthOf(l)}
 		p.Place.Slot = nil
 		p.FailingGroups = slices.DeleteFunc(p.FailingGroups, func(prefix string) bool { return !reachesGroup(items, prefix) })
+		// The streak records the process's failures since its last success. Its last key is the item that failed last.
 		streak := p.Streak
 		if keys := streak.GetKeys(); len(keys) > 0 && items.Match(keys[len(keys)-1]) {
 			p.LastErrorKey = keys[len(keys)-1]
@@ -65,8 +66,8 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 	return byName
 }
 
-// reachesGroup tells whether a pattern may match items of the group with this key prefix. A reader whose token is limited
-// to the pattern must not learn the names of other groups.
+// reachesGroup tells whether a pattern may match items with this key prefix, which names one of the groups that take turns in a fair
+// queue. A reader whose token is limited to the pattern must not learn the names of other groups.
 func reachesGroup(items state.Pattern, prefix string) bool {
 	if !strings.HasSuffix(prefix, "/") { // a group of one key
 		return items.Match(prefix)

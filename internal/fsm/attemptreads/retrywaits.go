@@ -32,8 +32,9 @@ type RetryWait struct {
 	lastErrorTMs int64
 }
 
-// RetryWaitsOf groups the items of a pattern that are retried for a time or wait out a ride-out, the largest group first.
-// "" is all items. unlisted counts the items of further groups, and the tried items that it did not examine.
+// RetryWaitsOf groups the failed items of a pattern that wait for another attempt, the largest group first. Such an item pauses under
+// --retry-for, or waits during a ride-out, in which failing workers hold back last attempts until an outage ends.
+// The pattern "" means all items. unlisted counts the items of further groups, and the items beyond itemsExamined.
 func RetryWaitsOf(b *state.Board, pattern string) (waits []*RetryWait, unlisted uint64) {
 	items, _ := board.ItemPattern(b, cmp.Or(pattern, "**"))
 	found := waitFinder{b: b, rideOuts: newRideOuts(b), groups: map[waitID]*RetryWait{}}

@@ -47,7 +47,8 @@ func (r *rideOuts) leftMs(l *boardpb.Lease) int64 {
 	if first < 0 {
 		return 0
 	}
-	// A worker leaves an item only to a better one, so this chain ends.
+	// If the worker leaves the item to another worker (wait.For), that one is asked next. It is always a better worker, so the chain
+	// ends. A worker with --retry-for has no ride-out.
 	for worker := r.workers[first].loop; worker != nil && worker.Process.Policy.GetRetryForMs() == 0; {
 		wait := r.crew.WaitOf(worker, l, true)
 		if wait.Why == boardpb.FieldRidingOut {

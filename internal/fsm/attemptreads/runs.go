@@ -17,7 +17,7 @@ type Run struct {
 	Sums   []*boardpb.Count
 
 	BeganWallMs, EndedWallMs int64  // 0: not yet, or not known
-	Removed                  uint64 // at least
+	Removed                  uint64 // a lower bound for how many of its items the board has removed
 }
 
 // RunsOf returns a page of runs in the order of their keys. It looks at each key that the page spans.
@@ -49,13 +49,14 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 }
 
 // timesOf returns when a run began and ended, or 0. It asks both the items and the board's history of the last day,
-// because retention removes items, and not every run has a series in that history.
+// because retention removes items, and not every run has a series in that history. hasAllItems says that no item of the run was removed.
 func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended int64) {
 	b.DayHistory(run, func(series *boardpb.DaySeries, _ []byte, within bool) {
 		if within {
 			began, ended = series.BeganWallMs, series.EndedWallMs
 		}
 	})
+	// known says that the start can be known at all. Without a series, a removed item may have been the first.
 	known, hasSeries, pending := began > 0 || hasAllItems, began > 0, false
 	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
 		isEarliestGrant := l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began)
@@ -71,7 +72,8 @@ func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended 
 	return began, ended
 }
 
-// runAfter gives the two segments of the run that follows another. "" stands before the first and after the last.
+// runAfter returns the name (the first two segments) of the run that follows the run called name. The name "" asks for the first run,
+// and the result "" means that none follows.
 func runAfter(b *state.Board, items state.Pattern, name string) string {
 	if name != "" {
 		name += "/\xff"

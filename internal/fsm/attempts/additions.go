@@ -50,7 +50,8 @@ func checkTotals(totals []*boardpb.Count) *boardpb.Result {
 	return nil
 }
 
-// plainTotals returns the totals that the counts of a report stand for. A total that has had additions never falls.
+// plainTotals returns the totals that the counts of a report stand for. A Rising count is the worker's own sum, to which the amounts
+// from AddCounts are added. A total that has had additions never falls.
 func plainTotals(x *state.Txn, o *boardpb.AttemptReport) []*boardpb.Count {
 	totals := slices.Clone(o.Counts)
 	for i, c := range o.Counts {
@@ -77,7 +78,8 @@ func storedTotal(x *state.Txn, key string, generation uint64, name string) (tota
 	return a.Values[i], countNamed(a.Added, name).GetValue()
 }
 
-// ownUnlisted returns the record of an attempt of the caller that its item no longer lists, or nil.
+// ownUnlisted returns the record of an attempt that is too old for its item's list of attempts. It returns nil if there is no such
+// record, or if the attempt is not the caller's.
 func ownUnlisted(x *state.Txn, key string, generation uint64) *boardpb.AttemptLog {
 	if log := x.UnlistedAttempt(key, generation); log != nil && log.Unlisted.Owner == state.Principal(x.Command().Actor) {
 		return log

@@ -12,7 +12,9 @@ import (
 
 // This file picks the item for a worker's claim. That is usually the first ready one. But an item that has failed may
 // wait for a healthier worker or slot, and a worker that keeps failing only gets probes: single items, with growing
-// pauses between them, that test whether it works again.
+// pauses between them, that test whether it works again. A slot runs one job of a worker at a time, and claims through a loop, its
+// session. A streak records the failures of a slot or a worker since its last success. During a ride-out, failing workers hold back last
+// attempts in the hope that an outage ends.
 
 const (
 	// askAgainMs is the pause of a worker that passes over ready items. It polls instead of joining the waiting claims,
@@ -85,6 +87,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	if ms := restsMs(x, worker); ms > 0 {
 		return Choice{Why: boardpb.FieldLeftToOthers, PauseMs: ms}
 	}
+	// The common case ends early: nobody backs off, and the first item has had no attempt.
 	mayBackOff := isFailing(worker) || isFailing(slot)
 	if retryfor.Ms(loop) > 0 {
 		mayBackOff = retryfor.SlotOf(x, loop, loop.Process.GetSlot()).HoldsBack(claim.First)
@@ -97,7 +100,8 @@ func Choose(x *state.Txn, claim Claim) Choice {
 		c.chooseWithRetryFor()
 		return c.Choice
 	}
-	// A slot whose last job has succeeded goes on: among many slots, five bad items in a row are common.
+	// The worker's streak holds back only a slot that has failed too, or a worker's only slot. A slot whose last job has succeeded goes
+	// on: among many slots, five bad items in a row are common.
 	if (slot != nil || slotsOf(loop) == 0) && c.backsOff(loop, worker, claim.First) {
 		c.probes = append(c.probes, worker)
 	}
@@ -141,8 +145,9 @@ func (c *chooser) skips(key string) bool {
 	return true
 }
 
-// chooseFirst takes the first item that skips allows, and prefers one that does not keep pausing its workers. If the
-// front of the queue has none, it samples the rest, because the skipped items may be waiting for another to succeed.
+// chooseFirst takes the first item for which the function skips returns false. It prefers an item whose jobs do not keep asking their
+// workers to pause. If the front of the queue has none, it samples the rest, because the skipped items may be waiting for another to
+// succeed.
 func (c *chooser) chooseFirst(skips func(key string) bool) {
 	avoids := func(key string) bool { return skips(key) || c.keepsPausing(c.x.Lease(key)) }
 	if c.Key = c.claim.firstExcept(c.x, avoids); c.Key != "" || c.claim.Spaces == nil {
@@ -180,7 +185,9 @@ func (c *chooser) chooseProbe() {
 		return isNew && !s.FailsAlone && !c.loop.Process.BacksOffAlone
 	}
 	var best *boardpb.Lease
-	var bestRank [3]int // lower is better: new, ordinary or pausing; then attempts used; then likeness
+	// Lower ranks are better. [0] is 0 for an item that has just arrived, 2 for one that keeps pausing its workers, and otherwise 1. [1]
+	// is the number of attempts used. [2] is the likeness to the keys that have failed.
+	var bestRank [3]int
 	consider := func(key string) {
 		l, rank := c.x.Lease(key), [3]int{1, 0, likeness(key, s.Keys)}
 		if c.keepsPausing(l) {
@@ -214,6 +221,7 @@ func (c *chooser) chooseProbe() {
 			c.Why = boardpb.FieldBackingOff
 		}
 		if ms := c.pauseMs(s, longestMs); ms > 0 {
+			// While a probe runs, the short default pause stays, because a success ends the back-off at once.
 			if c.runningProbe(s) == nil {
 				c.PauseMs = ms
 			}
@@ -262,6 +270,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if last && c.spares(loop, slot, l.Key) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots}
 	}
+	// No wait helps an item that was itself found at fault, and none can be timed for an item from another clock.
 	if isBlamed(l) || c.isFromAnotherClock(l) {
 		return Wait{}
 	}

@@ -6,9 +6,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item that kills its worker also ends all other jobs of that process, and their items come back together. To keep it
-// from using up their attempts, from feature level 6 on a worker does not run two items that have crashed at the same
-// time if either is on its last attempt.
+// An item that kills its worker also ends all other jobs of that process, and their items come back together. To keep the bad item from
+// using up the attempts of the others, from feature level 6 on a worker does not run two items that have crashed at the same time if
+// either is on its last attempt.
 
 // childApartMs limits that wait for an item that a job has posted, because the running item may be waiting for it.
 const childApartMs = 10 * 60_000

@@ -71,7 +71,7 @@ func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 	return false
 }
 
-// find returns a worker that fits and may take an item, or nil.
+// find returns a worker that may take an item and for which fits returns true, or nil.
 func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 	item := c.Board.Lease(key)
 	for _, m := range c.list() {
@@ -106,8 +106,8 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 	return serving, failing, resting
 }
 
-// rideOutMs is how long a worker waits while everybody fails. Without many failed items, bad ones are likelier than
-// an outage. It then waits only if its user has asked for that, and a run that is to end waits only briefly.
+// rideOutMs is how long a worker waits while everybody fails. manyFailed says that many different items have failed. Otherwise bad items
+// are likelier than an outage. The worker then waits only if its user has set a ride-out, and with --until-empty only briefly.
 func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
 	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
 	// A worker earns patience by working: the time from its first success to its last, without the outages.
@@ -169,8 +169,9 @@ func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key stri
 	return isFailing(s) && worker.Process.BacksOffAlone || c.spares(worker, s, key)
 }
 
-// outageWaitMs is how much longer a worker that does not back off leaves an item that has failed since the last success. In a fleet
-// of small workers or in a trickle of items, an outage would use up all attempts before any one worker had failed five items.
+// outageWaitMs is how much longer a worker that does not back off leaves an item alone that has failed since any worker's last success.
+// last says that the item's next attempt is its last. In a fleet of small workers or in a trickle of items, an outage would use up all
+// attempts before any one worker had failed five items.
 func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) int64 {
 	mine := c.Board.FailureStreak(worker)
 	if isFailing(mine) || !last && mine.GetFailures() == 0 {
@@ -180,7 +181,9 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 	for _, m := range c.list() {
 		if h := m.record.GetHistory(); h != nil && m.pattern.Match(l.Key) {
 			succeededTMs = max(succeededTMs, h.LastBeganTMs)
-			if !m.record.FailsAlone && (h.LastSuccessTMs > 0 || mine.GetFailures() > 0) { // else that one is probably broken
+			// The failures of a worker that is probably broken prove no outage. That is a worker that fails while others succeed, or one
+			// that has never succeeded while the asking worker has no failures.
+			if !m.record.FailsAlone && (h.LastSuccessTMs > 0 || mine.GetFailures() > 0) {
 				for _, key := range m.record.Keys {
 					failed[key] = true
 				}
@@ -214,7 +217,7 @@ func firstFailure(l *boardpb.Lease, afterTMs int64) (first *boardpb.Previous) {
 	return first
 }
 
-// runningProbe returns the item that a slot or worker was last given while it backed off, if that job still runs.
+// runningProbe returns the latest probe of a slot or worker, if that job still runs. A probe is an item that it gets while it backs off.
 func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {
 	if l := c.Board.Lease(s.ProbeKey); l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == s.ProbeGeneration {
 		return l

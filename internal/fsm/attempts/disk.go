@@ -17,7 +17,7 @@ func NoteDiskLimit(x *state.Txn, loop *boardpb.Loop, limit boardpb.DiskLimit) bo
 	return true
 }
 
-// ServesWithout tells whether any worker but the given ones takes an item. They are named as by state.WorkerOf.
+// ServesWithout tells whether any worker outside the given set takes an item. The set holds names from state.WorkerOf.
 func (c *Crew) ServesWithout(key string, workers map[string]bool) bool {
 	return c.find(key, func(m member) bool { return len(workers) == 0 || !workers[state.WorkerOf(m.loop)] }) != nil
 }

@@ -25,7 +25,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	}
 	loop := x.Loop(l.Loop)
 	if x.AttemptLog(l.Key, l.Generation) != nil || !completed && loop.GetProcess() != nil {
-		granted := x.LeaseBefore(l.Key) // a refund has taken the attempt's number from l
+		// If the attempt was refunded, l no longer counts it, so its number must come from the lease before this commit.
+		granted := x.LeaseBefore(l.Key)
 		if granted.GetGeneration() != l.Generation {
 			granted = l
 		}
@@ -47,7 +48,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		recordSuccess(x, l, loop)
 	case completed && x.HasAttemptRecords():
 		noteOthersDidBetter(x, x.T(), func(s *boardpb.FailureStreak) bool { return couldTake(s, l) })
-	case e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED, e.Cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED: // the worker was killed or cut off
+	// The worker was killed or cut off. That does not count as a failure in its streak.
+	case e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED, e.Cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
 	case e.Failed && isLivingWorker(x, loop):
 		recordFailure(x, l, loop)
 	}
@@ -56,6 +58,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 // sinceRetry lists the ended attempts of an item, the newest first. It stops where the count of attempts
 // began anew, because whoever retries an item has mended what failed before.
 func sinceRetry(l *boardpb.Lease) []*boardpb.Previous {
+	// left is how many ended attempts count against the item's limit. The loop goes back until it has found them all. DroppedAfter
+	// counts those of them that the list no longer holds.
 	left, n := used(l), 0
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		left -= min(left, 1)

@@ -22,7 +22,7 @@ func Listed(l *boardpb.Lease) []*boardpb.Previous {
 	return append([]*boardpb.Previous{{Owner: l.Owner, Loop: l.Loop, Generation: l.Generation}}, l.Previous...)
 }
 
-// Derived makes the record of an attempt that has none from what its lease and its loop still say.
+// Derived makes a log for an attempt that has no stored one. It uses what the lease and the loop (the worker's session) still say.
 func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog {
 	log := &boardpb.AttemptLog{Key: l.Key, Generation: p.Generation, Number: numberOf(l, p.Generation), Process: b.Loop(p.Loop).GetProcess(),
 		Ended: p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED}
@@ -41,6 +41,7 @@ func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	n := used(l)
 	for _, p := range Listed(l) {
+		// DroppedAfter counts later attempts that the list no longer holds.
 		n -= min(n, p.DroppedAfter)
 		switch {
 		case p.Refunded:
@@ -55,10 +56,11 @@ func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	return 0
 }
 
-// Outdates tells whether user, a done or held item that needs l or comes after it, began with a result of l that is no
-// longer current. goesBack says that a retry is about to discard the present result of l. isAfter says that user comes
-// after l, and does not need it.
+// Outdates tells whether the item in the parameter user began with a result of l that is no longer current. That item is done or held.
+// It has l as a prerequisite, or, if isAfter is set, was posted with --after to wait for l's end. goesBack says that a retry is about to
+// discard the present result of l.
 func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
+	// If l was done before user began, and its result stays, user has the current result.
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack && !leaseinfo.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
 		return false
 	}

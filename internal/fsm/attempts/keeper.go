@@ -21,6 +21,7 @@ func RestartWaitForKeeper(x *state.Txn, l *boardpb.Lease, note string) {
 	}
 	log = proto.CloneOf(log)
 	log.KeepsOutputTMs = x.T()
+	// last.InputRef is set only if an edit has replaced the input since that attempt.
 	if hasNewNote := note != "" && note != l.Retried.GetNote(); hasNewNote || last.InputRef != "" {
 		log.KeepsOutputTMs = 0
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // These rules serve old logs and clusters at feature level 4. There, a worker backs off only while another worker of the queue
-// is not failing too, while agents or scripts complete items, or if it asks to.
+// is not failing too, while agents or scripts complete items, or if it asks to. A streak records a worker's failures since its last
+// success, and a probe is an item that it gets while it backs off.
 
 // pauseBeforeSuccessMs caps the pause of a failing worker while nobody else has completed an item. It is short, because
 // the other workers may hang, and the items may be what is bad.
@@ -84,7 +85,9 @@ func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	if s == nil {
 		s = &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern}
 	}
-	sameBatch := s.Loop == loop.Id && l.Rev < s.Rev // one bad item can take all others with it
+	// Two kinds of failure say nothing about the worker. The item was granted before the loop's last failure, so it was in the same
+	// batch, which one bad item can fail as a whole. Or the item has also failed on another host.
+	sameBatch := s.Loop == loop.Id && l.Rev < s.Rev
 	badItem := slices.ContainsFunc(failuresOf(x, l), func(f *boardpb.AttemptLog) bool { return f.Process.GetHost() != loop.Process.Host })
 	if (sameBatch || badItem) && !isSuspect(s) {
 		return

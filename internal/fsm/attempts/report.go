@@ -14,7 +14,7 @@ import (
 )
 
 // A worker reports on each attempt: the end of its output, its progress, and counts such as tokens or cost. An item lists
-// only its latest attempts. One that has left that list is "unlisted", and its late counts still go to the budgets and
+// only its latest attempts. An attempt that has left that list is "unlisted", and its late counts still go to the budgets and
 // the item's sums.
 
 // Store records a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
@@ -51,7 +51,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	if o.Progress != nil && *o.Progress != log.Progress {
 		log.Progress, log.ProgressWallMs = *o.Progress, x.Wall()
 	}
-	if o.SharesKey != "" || len(o.Output) > 0 { // output of its own ends the sharing
+	if o.SharesKey != "" || len(o.Output) > 0 { // an attempt may share the log of another, until it reports output of its own
 		log.SharesKey, log.SharesGeneration = o.SharesKey, o.SharesGeneration
 	}
 	log.Last, log.Rejected = log.Last || o.Last, log.Rejected || o.Rejected
@@ -112,6 +112,7 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	if refusal != nil {
 		return refusal
 	}
+	// valuesOf adds an entry if this attempt has none, so a list that has grown shows that this is the attempt's first report.
 	others := len(item.Attempts)
 	values := valuesOf(item, o.Generation)
 	for _, c := range totals {
@@ -136,7 +137,7 @@ func noteZeros(item *boardpb.ItemCounts, o *boardpb.AttemptReport) {
 }
 
 // changedCounts copies the counts of an item for this commit to change, with room for the names of fresh ones.
-// It moves the attempts that the lease no longer lists into generation 0.
+// It adds up the counts of all attempts that the lease no longer lists under generation 0.
 func changedCounts(old *boardpb.ItemCounts, l *boardpb.Lease, fresh []*boardpb.Count) (*boardpb.ItemCounts, *boardpb.Result) {
 	item := &boardpb.ItemCounts{Key: strings.Clone(l.Key), Names: slices.Clone(old.GetNames())}
 	for _, c := range fresh {

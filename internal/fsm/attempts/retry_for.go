@@ -10,8 +10,8 @@ import (
 )
 
 // This file applies the rules of package retryfor to the claims and the ended attempts of a worker with --retry-for. A
-// slot that keeps failing is "slow": it pauses between items. Unlike a ride-out, nothing here guesses whether the item or
-// the worker is at fault.
+// slot runs one job of a worker at a time. One that keeps failing is "slow": it pauses between items. Unlike the rules for other workers
+// (the ride-out of crew.go), nothing here guesses whether the item or the worker is at fault.
 
 // askAtOnceMs is the pause after a claim that could look at only one item.
 const askAtOnceMs = 10
@@ -21,7 +21,8 @@ func (c *chooser) chooseWithRetryFor() {
 	slot := retryfor.SlotOf(c.x, c.loop, c.loop.Process.GetSlot())
 	fleet := retryfor.NewFleet(c.x, c.loop)
 	pauseMs := slot.PauseLeftMs()
-	if slot.Streak != nil && c.runningProbe(slot.Streak) != nil { // a slow slot takes no batches
+	// A slow slot runs one item at a time, so it must wait while its last item still runs.
+	if slot.Streak != nil && c.runningProbe(slot.Streak) != nil {
 		pauseMs = askAgainMs
 	}
 	paused, leftToOthers := false, false
@@ -40,6 +41,7 @@ func (c *chooser) chooseWithRetryFor() {
 		if slot.HoldsBack(c.Key) {
 			c.Key, c.probes = c.likeliestToSucceed(slot, skips), append(c.probes, slot.Streak)
 		}
+	// This claim could not search the queues, which may hold an item that need not wait.
 	case paused && c.claim.Spaces == nil:
 		c.Why, c.PauseMs = boardpb.FieldLeftToOthers, askAtOnceMs
 	case paused && !leftToOthers:
@@ -130,7 +132,7 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	}
 }
 
-// ClaimLimit is the limit on attempts for a claim of a loop that asks for this one. 0 is none.
+// ClaimLimit is the limit on attempts for a claim of a loop. asked is the claim's own limit, and 0 means no limit.
 func ClaimLimit(loop *boardpb.Loop, asked uint32) uint32 {
 	if retryfor.Ms(loop) > 0 {
 		return cmp.Or(asked, retryfor.DefaultAttempts)

@@ -66,10 +66,12 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	_, slot := streaksOf(x, loop)
 	worker, slot := changedWorker(x, loop), proto.CloneOf(slot)
 	worker.History.HasFailed = true
+	// The failure of an item that is known to be bad does not count against a healthy worker.
 	if isBlamed(l) && !isFailing(worker) && !isFailing(slot) {
 		return
 	}
-	// A slot that probes for its whole worker is not at fault, and must resume with it.
+	// A probe is an item that a worker gets while it backs off. The slot that happens to run it is not at fault, and must resume when
+	// the worker does.
 	probesForWorker := slot != nil && !isFailing(slot) && isProbe(worker, l)
 	if slotsOf(loop) > 0 && !probesForWorker {
 		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: retryfor.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
@@ -79,6 +81,7 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 		return
 	}
 	extend(x, worker, l)
+	// Several probes have failed too, so this is an outage. The failures up to now prove nothing about their items.
 	if worker.Probes > 1 && worker.Failures >= slotsOf(loop) {
 		worker.History.OutageRev = x.Rev()
 	}
@@ -90,7 +93,9 @@ func isProbe(s *boardpb.FailureStreak, l *boardpb.Lease) bool {
 
 // extend adds a failure to a copy of a streak, and stages that.
 func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
-	sameBatch := s.Loop == l.Loop && l.Rev < s.Rev // one bad item can take all others with it
+	// An item that was granted before the loop's last failure was in the same batch. A batch is only one strike, because one bad item
+	// can fail it as a whole.
+	sameBatch := s.Loop == l.Loop && l.Rev < s.Rev
 	if !sameBatch && !slices.Contains(s.Keys, l.Key) {
 		s.Strikes++
 	}
@@ -101,6 +106,7 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 	if s.Strikes >= backOffAfter && (!isFailing(s) || beginsNewRun) {
 		s.BackOffRev, s.BackOffTMs = x.Rev(), x.T()
 	}
+	// A slot or worker fails alone if this job began after somebody else was seen to be healthy.
 	s.FailsAlone = s.FailsAlone || s.OthersTMs > 0 && s.OthersTMs <= l.AcquiredTMs
 	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
 	s.Keys = s.Keys[max(0, len(s.Keys)-backOffAfter):]
@@ -111,9 +117,11 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 
 func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	old, slot := streaksOf(x, loop)
+	// The success ends the slot's streak. For a worker with a single slot, the worker's streak stands for that of the slot.
 	if forget(x, slot); old.GetFailures() > 0 && slotsOf(loop) == 0 {
 		slot = old
 	}
+	// The items are to blame only if the streak was short, and began after the worker's last outage.
 	if slot.GetFailures() <= backOffAfter && slot.GetFirstGrantRev() > old.GetHistory().GetOutageRev() {
 		blame(x, slot.Keys, l.Key, loop.Process.Policy.GetRideOutMs() > 0)
 	}
@@ -171,8 +179,8 @@ func couldTake(s *boardpb.FailureStreak, l *boardpb.Lease) bool {
 	return patternOf(s.Pattern).Match(l.Key) && (l.Assignee == "" || strings.HasPrefix(s.Worker, l.Assignee+"/"))
 }
 
-// noteOthersDidBetter tells the failing slots and workers that concerns selects that somebody else was healthy at a time.
-// Their ride-out counts from then.
+// noteOthersDidBetter records that somebody else was healthy at atMs, in each failing streak for which concerns returns true.
+// The ride-out of those slots and workers, in which they hold back last attempts, starts again from then.
 func noteOthersDidBetter(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) bool) {
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
 		if !isFailing(s) || atMs < s.BackOffTMs {

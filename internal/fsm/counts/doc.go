@@ -1,2 +1,3 @@
-// Package counts picks the counts out of reports, for the state machine, the server and the client alike.
+// Package counts picks the counts, such as tokens or cost, out of workers' reports on their attempts, for the state machine, the server
+// and the client alike.
 package counts

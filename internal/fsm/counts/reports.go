@@ -30,14 +30,15 @@ func Report(lease *boardpb.LeaseRef, totals []*boardpb.Count) *boardpb.Report {
 	return &boardpb.Report{Attempts: []*boardpb.AttemptReport{{Key: lease.GetKey(), Generation: lease.GetGeneration(), Counts: totals}}}
 }
 
-// AnyRising tells whether a report has a sum of additions, which needs feature level 6.
+// AnyRising tells whether a report has a rising count, which needs feature level 6. Such a count is the sum of the amounts that a job
+// has added, and not a total that the job has stated.
 func AnyRising(report *boardpb.Report) bool {
 	return slices.ContainsFunc(report.GetAttempts(), func(a *boardpb.AttemptReport) bool {
 		return slices.ContainsFunc(a.GetCounts(), (*boardpb.Count).GetRising)
 	})
 }
 
-// BelowLevel6 returns a copy of a command whose sums of additions are plain totals, or nil if it has no such sums.
+// BelowLevel6 returns a copy of a command whose rising counts are plain totals, or nil if it has no rising counts.
 func BelowLevel6(cmd *boardpb.Command) *boardpb.Command {
 	if !AnyRising(cmd.GetReport()) && !AnyRising(cmd.GetWithReport()) {
 		return nil

@@ -23,8 +23,8 @@ const (
 	Failed
 	Parked
 	Cancelled
-	Waiting // by how much the number of such items has changed
-	Held    // in the same way
+	Waiting // by how much the number of waiting items has changed
+	Held    // by how much the number of held items has changed
 	Columns
 )
 

@@ -53,12 +53,13 @@ func (s source) has(p *boardpb.Posted) bool {
 	return !slices.Contains(s.ahead, p.Message.Sequence) && s.takes(p)
 }
 
-// NewReader finds out whose inbox a query means. An attempt that the name has not made counts as none,
-// because a job's variables also reach its commands under other names and on other boards.
+// NewReader finds out whose inbox a query means. It ignores q.Job unless q.Name has made that attempt, because a job's environment
+// variables also reach commands that it runs under other names and on other boards.
 func NewReader(b *state.Board, q Query) *Reader {
 	r := &Reader{b: b}
 	var held []*boardpb.Lease
 	job, loop := q.Job, b.Loop(q.HeldBy)
+	// A worker's loop (its session) that names no job reads as the job of the first item that it holds.
 	ofWorker := job == nil && loop.GetProcess().GetWorkerId() != ""
 	if loop.GetPrincipal() == q.Name && (ofWorker || b.HasItemMessages()) {
 		if held = heldItems(b, loop); ofWorker && len(held) > 0 {
@@ -68,6 +69,7 @@ func NewReader(b *state.Board, q Query) *Reader {
 	if job != nil && b.AtLevel(state.Level4) {
 		l := b.Lease(job.Key)
 		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
+			// Only the item's latest attempt gets messages. An earlier one has an empty inbox.
 			if r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation}); generation == l.Generation {
 				r.addJob(q, l, held)
 			}
@@ -95,7 +97,7 @@ func (r *Reader) begin(q Query, position uint64, ahead []uint64) {
 	r.Position, r.After, r.Ahead = position, position, ahead
 	if q.After != nil {
 		r.After, r.Ahead = *q.After, *cmp.Or(q.ReadAhead, new([]uint64))
-	} else if planted.Bug("M59") && position > 0 {
+	} else if planted.Bug("M59") && position > 0 { // a deliberate bug, which only test builds can switch on
 		r.After++
 	}
 }
@@ -113,7 +115,8 @@ func (r *Reader) addJob(q Query, l *boardpb.Lease, batch []*boardpb.Lease) {
 	recent, fromOthers := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }, notFrom(l)
 	r.sources = []source{{state.AddressOfAll, r.After, r.Ahead, recent, fromOthers},
 		{state.AddressOfName(q.Name), r.After, r.Ahead, recent, func(p *boardpb.Posted) bool {
-			// A reply is for whoever asked. If the board knows the asker's item, it comes by that address.
+			// A reply is for whoever asked. If the board knows the asker's item, the reply arrives through that item's address, and not
+			// here.
 			asked := r.b.Message(p.Message.Parent).GetMessage()
 			if !fromOthers(p) {
 				return false
@@ -172,7 +175,7 @@ func (r *Reader) first(s source) *boardpb.Posted {
 	return r.next(s, s.after)
 }
 
-// Each calls each for the messages, the oldest first, and once for one that has several of the addresses.
+// Each visits the messages, the oldest first. A message to several of the addresses is visited only once.
 func (r *Reader) Each(each func(*boardpb.Posted) bool) {
 	heads := make([]*boardpb.Posted, len(r.sources))
 	for i, s := range r.sources {
@@ -209,8 +212,8 @@ func (r *Reader) AnyAfterRev(rev uint64) bool {
 	})
 }
 
-// IsForSession tells whether a message to a name concerns one loop (session) of that name. What the loop has sent does
-// not, nor does a reply that another active loop of the name will read. Without a loop, every message does.
+// IsForSession tells whether a message to a name concerns one loop (session) of that name. All messages do, except those that the loop
+// has sent, and replies that another active loop of the name will read. If loop is "", there is no exception.
 func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
 	if loop == "" || p.Message.Loop == loop {
 		return loop == ""

@@ -30,8 +30,8 @@ type Journal struct{ end Position }
 
 // Position is a place in a journal. Any goroutine may use it. It keeps all later changes in memory.
 type Position struct {
-	Of    *Journal // another one whenever the board is created, loaded or replaced
-	Bytes int64    // noted before it
+	Of    *Journal // a board gets a new journal whenever it is created, loaded or replaced
+	Bytes int64    // how many bytes the journal holds before this position
 	block *block
 	used  int
 }
@@ -44,7 +44,7 @@ func (j *Journal) End() Position {
 	return j.end
 }
 
-// Note says that a record was added, changed or removed. It does nothing on nil.
+// Note says that a record was added, changed or removed. It does nothing on a nil Journal.
 func (j *Journal) Note(table Table, id string) {
 	if j == nil || j.end.Of == nil {
 		return
@@ -61,7 +61,7 @@ func (j *Journal) Note(table Table, id string) {
 	end.used, end.Bytes = end.used+size, end.Bytes+int64(size)
 }
 
-// Until calls each for the changes up to a later position of the same journal. each must not change the id.
+// Until visits the changes from p up to end, a later position of the same journal. The callback must not change id.
 func (p Position) Until(end Position, each func(table Table, id []byte)) {
 	for p.Bytes < end.Bytes {
 		from := p.block.data[p.used:]

@@ -7,11 +7,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// MaxMarkedAttempts is for how many attempts one command may mark messages as read. A new value needs a new feature
+// MaxMarkedAttempts limits the number of attempts whose messages one command may mark as read. A new value needs a new feature
 // level.
 const MaxMarkedAttempts = 200
 
-// RefOfItem names an item in a way that a later one under its key does not match.
+// RefOfItem returns a reference to an item. It does not match an item that is later posted under the same key.
 func RefOfItem(l *boardpb.Lease) *boardpb.ItemRef {
 	return &boardpb.ItemRef{Key: strings.Clone(l.Key), PostedPos: l.PostedPos}
 }
@@ -36,7 +36,7 @@ func SinceGrant(l *boardpb.Lease, wallMs, tMs int64) bool {
 	return wallMs > l.AcquiredWallMs || wallMs == l.AcquiredWallMs && tMs > l.AcquiredTMs
 }
 
-// SentSinceGrant is SinceGrant for a message, whose rev also tells within one millisecond.
+// SentSinceGrant is SinceGrant for a message, whose rev also settles the order within one millisecond.
 func SentSinceGrant(l *boardpb.Lease, m *boardpb.Message) bool {
 	return m.Rev > l.Rev || SinceGrant(l, m.WallMs, m.TMs)
 }
@@ -81,5 +81,6 @@ func WasStopped(attempt *boardpb.Previous) bool {
 
 // IsUnconfirmed tells that a lease was granted to a waiting claim whose caller has not answered since.
 func IsUnconfirmed(l *boardpb.Lease) bool {
+	// Such a lease is first granted for less than its duration, and LetGo keeps keepalives from renewing it.
 	return l.LetGo && l.ExpiresTMs-l.AcquiredTMs < l.DurationMs
 }

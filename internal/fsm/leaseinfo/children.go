@@ -27,11 +27,11 @@ const MaxRepeatedChildren = 256
 // each run, which would add one every time.
 const MaxUnreadWaits = 32
 
-// Adopted is Lease.ChildOf of an item that a job has taken over. It equals no ParentSum, so no job may redo the item.
+// Adopted is the value of Lease.ChildOf for an item that a job has taken over. It equals no ParentSum, so no job may redo the item.
 const Adopted = 2
 
-// ParentSum is Lease.ChildOf of an item that the job of this key has posted. It is odd.
-// The key itself would take more memory, and might lie beyond the token of somebody who may read the child.
+// ParentSum is the value of Lease.ChildOf for an item that the job of this key has posted. It is odd, so it is never 0 or Adopted.
+// The key itself would take more memory, and a reader of the child may have no right to see it.
 func ParentSum(key string) uint64 {
 	sum := sha256.Sum256([]byte(key))
 	return binary.BigEndian.Uint64(sum[:]) | 1

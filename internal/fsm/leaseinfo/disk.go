@@ -8,7 +8,8 @@ import (
 
 // A disk limit is a kind of file names that a worker's disk cannot hold, such as two that differ only in case. A worker
 // gives back an item with such files. The item and the worker then both carry the limit as a bit, and the worker is no
-// longer offered items that share a bit with it. audience.go explains audiences and claimants.
+// longer offered items that share a bit with it. An audience is a string that says who may claim an item, and a claimant is a string
+// that says who claims (see audience.go).
 
 // AllDiskLimits has the bit of every boardpb.DiskLimit.
 const AllDiskLimits = 7

@@ -27,6 +27,8 @@ func FailureBeforeReleases(l *boardpb.Lease) *boardpb.Previous {
 	if !l.Pending() || l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 		return nil
 	}
+	// sinceRetry is how many ended attempts count against the item's limit. When the loop has passed them all, it has reached the last
+	// retry. DroppedAfter counts attempts that the list no longer holds.
 	sinceRetry := int64(UsedAttempts(l))
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		sinceRetry--
@@ -36,7 +38,7 @@ func FailureBeforeReleases(l *boardpb.Lease) *boardpb.Previous {
 		switch {
 		case sinceRetry <= 0, i == 0 && IsFailure(p.EndedBy):
 			return nil
-		case Suspension(p) != "": // the job has got past that failure
+		case Suspension(p) != "": // the job has reached a wait, so it has got past any earlier failure
 			return nil
 		case WasRefunded(p):
 		case IsFailure(p.EndedBy):

@@ -10,7 +10,7 @@ import (
 func UsedAttempts(l *boardpb.Lease) uint32 { return l.Attempts - min(l.EarlierAttempts, l.Attempts) }
 
 // AttemptsLeft is how many more attempts the limits of a claim and of a namespace allow, where 0 is no limit.
-// Failures under retry_for_ms count only against that of the namespace.
+// Failures on a worker with --retry-for count only against the namespace's limit.
 func AttemptsLeft(l *boardpb.Lease, ofClaim, ofNamespace uint32) uint32 {
 	left := func(limit, used uint32) uint32 {
 		if limit == 0 {

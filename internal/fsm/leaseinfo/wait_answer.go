@@ -8,11 +8,13 @@ import boardpb "raftboard/fsm/pb"
 // WhyKeeps is the kind of those rows in the answer of `raftboard why` that say which failed waits a retried job keeps.
 const WhyKeeps = "keeps"
 
-// LacksResults tells whether a wait that is over has failed.
+// LacksResults tells whether a wait that is over has failed: some of its items failed or did not end in time, or they would have waited
+// for each other in a circle.
 func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
 
 // KeepsAnswer tells whether a wait keeps its answer if only its job is retried, and not the items that it waited for.
 func KeepsAnswer(w *boardpb.JobWait) bool {
+	// The job has accepted partial results, or has carried on after this wait's failure.
 	hasGoneOn := w.Partial || w.GoneOnAt > 0
 	return w.State == boardpb.JobWait_STATE_OVER && (hasGoneOn || !LacksResults(w))
 }

@@ -46,13 +46,15 @@ func Sources(l *boardpb.Lease) iter.Seq[Source] {
 // IsPattern tells whether the source can stand for many items.
 func (s Source) IsPattern() bool { return strings.Contains(s.Name, "*") }
 
-// Includes tells whether item, which may be nil, is really what this source of user refers to. The caller has checked
-// that the key matches.
+// Includes tells whether item, which may be nil, is really what s refers to. user is the item that has s as a source. The caller has
+// checked that the key matches.
 func (s Source) Includes(user, item *boardpb.Lease) bool {
 	switch s.Link {
-	case Needs: // an item that was posted later under that key is another one
+	// The prerequisite must have been posted before user named it. A later item under that key is a different one.
+	case Needs:
 		return item.GetPosted() && item.PostedPos < max(user.PostedPos, user.NeedsPos)
-	case After: // two items with the same entry would wait for each other
+	// An item that comes after the same key or pattern is left out, or the two would wait for each other.
+	case After:
 		return item.GetPosted() && !slices.Contains(item.After, s.Name)
 	}
 	return item != nil && item.Generation == user.Lineage.GetCauseGeneration()
@@ -70,7 +72,7 @@ func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
 	}
 }
 
-// OutdatedBy is the source whose result the latest attempt at an item has used, and which no longer stands, or "".
+// OutdatedBy names a source whose result no longer stands, although the item's latest attempt has used it. It is "" if there is none.
 func OutdatedBy(l *boardpb.Lease) string { return l.GetLineage().GetGaps().GetOutdatedBy() }
 
 // CauseIsOutdated tells whether a trigger posted an item for a result that has since been sent back. No retry mends that,

@@ -36,7 +36,8 @@ func Append(log []*boardpb.Output, pieces ...*boardpb.Output) []*boardpb.Output 
 			kept = append(kept, From(piece, piece.Offset+uint64(surplus)))
 		}
 	}
-	// Streams that alternate make too many pieces. The oldest then lose their order, and no text.
+	// If stdout and stderr alternate, there can be too many pieces. The oldest are then joined by stream, which loses their order but no
+	// text.
 	kept = joined(kept)
 	if surplus := len(kept) - boardpb.MaxLogPieces; surplus > 0 {
 		oldest := kept[:surplus+2]

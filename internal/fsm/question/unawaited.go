@@ -64,6 +64,7 @@ func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited boo
 			jobs = append(jobs, askingJob{key: a.Key})
 		}
 		job, w := &jobs[len(jobs)-1], b.JobWait(a.Key, a.Name)
+		// a.Name is the name of a wait. It is empty in a record that only marks the item as the job's child.
 		if a.Name != "" && w != nil {
 			job.hasWaited = job.hasWaited || w.State == boardpb.JobWait_STATE_OVER
 			job.hasAnswer = job.hasAnswer || a.ResultRef != "" && leaseinfo.KeepsAnswer(w)

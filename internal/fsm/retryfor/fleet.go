@@ -8,8 +8,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A failed item should be tried next somewhere else, in case its worker or slot is broken. This file ranks the slots of
-// all workers for a retry, and decides whether the slot that asks must leave the item to a better one.
+// A slot runs one job of a worker at a time, and claims through a loop, its session. A failed item should be tried next somewhere else,
+// in case its worker or slot is broken. This file ranks the slots of all workers for a retry, and decides whether the slot that asks
+// must leave the item to a better one.
 
 // preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
 const preferenceMs = 2000
@@ -58,7 +59,7 @@ func (f *Fleet) takesRetries(worker *boardpb.Loop) bool {
 	return !mayRideOut && !record.GetHistory().GetDraining()
 }
 
-// findSlot returns the worker of a slot that fits and may take an item, or nil.
+// findSlot looks for a slot that may take an item and for which fits returns true. It returns that slot's worker, or nil.
 func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
 	if f.workers == nil {
 		f.board.Workers(func(loop *boardpb.Loop) {
@@ -127,6 +128,7 @@ func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
 	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause
 	switch {
+	// The item has failed on a slot that has never succeeded, so it waits longer for a second slot.
 	case !last && l.Retries.HandedOver:
 		return 0 <= waitedMs && waitedMs < longestPauseMs
 	case !last:
@@ -134,5 +136,5 @@ func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
 	case l.GetLineage().GetParentPoster() != "": // the job that has posted it may be waiting for it in the better slot
 		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
 	}
-	return true // a dead slot is always free, while the others may be busy for hours
+	return true // A last attempt waits without limit, because a broken slot is always free, while the others may be busy for hours.
 }

@@ -32,10 +32,13 @@ func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries,
 		r.HandedOver, pauseMs = true, firstPauseMs
 	case leftMs > 0:
 		pauseMs = min(pauseMs, leftMs)
+	// The time for retries is used up, but the item has attempts left, so it gets the usual pause.
 	case !usedAttempts:
+	// Time and attempts are used up. The item is parked if it has had its extra try on a second slot, or if there is no second slot. A
+	// slot runs one job of a worker at a time.
 	case l.Retries.GetNeedsSecondSlot() || !NewFleet(b, loop).hasSecondSlot(l):
 		return r, true
-	default: // this slot may be dead
+	default: // this slot may be broken, so another slot gets one more try
 		r.NeedsSecondSlot, pauseMs = true, firstPauseMs
 	}
 	r.PauseMs = max(pauseMs, askedMs)

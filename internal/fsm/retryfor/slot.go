@@ -80,7 +80,8 @@ func (s Slot) HoldsBack(key string) bool {
 	return s.board.T()-s.Streak.BackOffTMs < Ms(s.worker) || s.board.Lease(key).GetRetries() == nil
 }
 
-// PauseLeftMs is the rest of the pause of a slow slot. Its first job has none, because the strikes may have been bad items.
+// PauseLeftMs is the rest of the pause of a slow slot. There is no pause before its first job as a slow slot, because the strikes may
+// have been bad items.
 func (s Slot) PauseLeftMs() int64 {
 	if s.Streak.GetProbes() == 0 {
 		return 0
@@ -101,6 +102,8 @@ func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 		s.Streak = &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
 	}
 	streak := s.Streak
+	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once. Probes counts the
+	// failures of a slow slot, each of which doubles its pause.
 	switch sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev; {
 	case sameBatch:
 		return

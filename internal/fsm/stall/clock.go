@@ -24,13 +24,13 @@ const (
 // Items counts the items of a pattern.
 type Items struct {
 	Ready, Held       int
-	Delayed           int // by a worker; an item that was posted for later is not due
+	Delayed           int // delayed by a worker; an item that was posted for later is not due
 	Retrying          int // those of the delayed ones that pause under retry_for_ms
 	Failed, Postponed int // those of the above whose last attempt ended in that way
 	Parked            int
 	Blocking          int // parked ones that other items need
-	Cancelled         int // that other items need, which may be cancelled too
-	Blocked, Later    int // by their needs; posted with a delay, or asleep
+	Cancelled         int // cancelled ones that other items need; those others may be cancelled too
+	Blocked, Later    int // Blocked: by prerequisites; Later: posted with a delay, or asleep
 	Questions         int // ready ones, which do not count as Ready because no worker takes them
 
 	// AskingWaits counts the jobs that now wait for a question or another assigned item. No item shows that, so Add leaves it alone.
@@ -72,6 +72,7 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 		return
 	}
 	switch {
+	// An item without an ended attempt, or whose job has only waited for other items, is neither failed nor postponed.
 	case len(l.Previous) == 0, leaseinfo.Suspension(l.Previous[0]) != "":
 	case l.Previous[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED:
 		c.Postponed += sign
@@ -114,6 +115,7 @@ func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boa
 	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs: // a new run deserves its own notice
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs}
 	}
+	// Each first failure uses up some of the tolerance. Once none is left, parking an item counts towards a stall.
 	tolerated := s.Tolerated - min(s.Tolerated, news.FirstFailures)
 	parked := s.Parked || news.Parked && tolerated == 0
 	if !items.unfinished() && !parked {

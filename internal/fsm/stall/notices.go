@@ -32,6 +32,8 @@ func Notify(t *boardpb.Trigger, nowMs int64, post func() bool) {
 	hasLasted := func(sinceMs int64) bool { return nowMs-sinceMs >= t.StalledForMs }
 	next := &boardpb.StallNotices{Causes: []string{s.Cause}, PostedTMs: nowMs, KnownTMs: nowMs}
 	switch {
+	// The three cases that post are: the first notice, new work that has lasted and whose gap has passed, and a new cause that has
+	// lasted.
 	case n == nil:
 	case n.WorkTMs > 0 && hasLasted(n.WorkTMs) && nowMs-n.PostedTMs >= gapMs(t, n.Repeats):
 		next.Repeats = n.Repeats + 1
@@ -51,8 +53,9 @@ func gapMs(t *boardpb.Trigger, repeats uint32) int64 {
 	return min(t.StalledForMs<<(1+2*min(repeats, 8)), longestGapMs)
 }
 
-// WithNotices returns the clock after a commit that has completed nothing. before is the clock that the commit found,
-// and s is what Next has made of it, which lacks the notices if it has started again for a new run.
+// WithNotices returns the clock after a commit that has completed nothing. The parameter before is the clock that the commit found, and
+// s is what Next has made of it. If Next has restarted the clock for a new run, s lacks the notices, and they are copied over. moreIsDue
+// says that the commit has made more work due.
 func WithNotices(before, s *boardpb.Stall, moreIsDue bool, nowMs int64) *boardpb.Stall {
 	startedAgain := s.GetNotices() == nil && before.GetNotices() != nil
 	firstNewWork := moreIsDue && s.GetNotices().GetWorkTMs() == 0

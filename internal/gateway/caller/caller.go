@@ -12,8 +12,8 @@ import (
 
 // Caller is the authenticated sender of one request.
 type Caller struct {
-	// Client serves all requests of this caller. Its loops (sessions on a board) must be attached or
-	// manual. Any other kind renews itself, so the node would keep the leases of a dead caller alive.
+	// Client serves all requests of this caller. Its loops (sessions on a board) must be attached or manual, the two kinds that the
+	// client does not renew. Any other kind renews itself, so the node would keep the leases of a dead caller alive.
 	Client *client.Client
 	Actor  *boardpb.Actor
 	Agent  string // the header Raftboard-Agent

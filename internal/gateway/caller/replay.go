@@ -61,14 +61,15 @@ func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *w
 	if response.GetResult().GetForgetLane() {
 		r.forgetLane.Store(true)
 	}
-	// Only the first answer counts, because a claim that waits asks again under the same key.
+	// Only the first answer that is a replay or has no error code counts, because a claim that waits asks again under the same key.
 	if res := response.GetResult(); (res.GetReplayed() || res.GetCode() == boardpb.Code_CODE_UNSPECIFIED) && !r.answered.Swap(true) {
 		r.replayed.Store(res.GetReplayed())
 	}
 	return response
 }
 
-// Download waits for its turn under the rate limit, because a request has looked the file up before.
+// Download waits for its turn under the rate limit, instead of being refused, because the same HTTP request has already made a call to
+// look the file up.
 func (c requestConn) Download(ctx context.Context, request *wirepb.DownloadRequest, send func(*wirepb.DownloadResponse) error) *boardpb.Result {
 	return inprocess.Pace(ctx, func() *boardpb.Result { return c.Transfers.Download(ctx, request, send) })
 }

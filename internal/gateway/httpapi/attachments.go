@@ -81,6 +81,7 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 		return nil
 	})
 	switch file := last.GetAttachment(); {
+	// If the caller only asks and the node has accepted, the refusal comes from the callback above, and is ignored.
 	case refused != nil && (!onlyAsks || last == nil):
 		return nil, refuse(refused)
 	case file != nil:

@@ -66,6 +66,8 @@ func claimBatch(q *request, in *struct {
 		return nil, refuse(got.Missing)
 	}
 	o := jsonform.Obj("outcome", "ok", "rev", q.board.Rev())
+	// A claim that waits asks again under the same idempotency key, so the board may call its grant a replay although the caller has
+	// repeated nothing. q.replay tells the two apart.
 	o.AddSet("replayed", got.Grants[0].Result.Replayed && (in.Wait == 0 || q.replay.Happened()))
 	return append(o, q.grantsJSON(got)...), nil
 }

@@ -48,6 +48,7 @@ func (in *input) decodeBody(q *request, into reflect.Value) error {
 	}
 	trimmed := bytes.Trim(body, " \t\r\n")
 	switch {
+	// in.body has the field that takes the whole body, if there is one. Otherwise in.members has a field for each JSON member.
 	case len(in.body) > 0 && in.body[0].typ == reflect.TypeFor[verbatim]():
 	case len(trimmed) > 0 || len(in.body) > 0 && isRaw(in.body[0].typ):
 		if err := checkJSON(body); err != nil {
@@ -68,7 +69,7 @@ func (in *input) decodeBody(q *request, into reflect.Value) error {
 	return f.decodeJSON("", trimmed, into.FieldByIndex(f.index))
 }
 
-// readBody keeps what it has read, because the correction of a refused request needs it again.
+// readBody keeps what it has read, because the hint for a refused request may need the body again.
 func (q *request) readBody() ([]byte, error) {
 	if q.body == nil {
 		body := make([]byte, max(q.r.ContentLength, 0)) // the gateway has bounded and measured it

@@ -66,6 +66,7 @@ func claim(q *request, in *struct {
 	case err != nil:
 		return nil, err
 	case len(grants) == 0:
+		// An old client that knows no cancelled items would wait for such an item for ever, so it gets an error code instead.
 		if in.Wait > 0 && q.knowsNoCancel() {
 			endWaitForCancelled(res)
 		}
@@ -120,6 +121,7 @@ func listClaims(q *request, in *struct {
 }) (jsonform.Object, error) {
 	query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, Reclaimable: in.Reclaimable, ExpiringWithinMs: in.Expiring,
 		Limit: in.Limit, After: in.After}
+	// The board selects by state. The statuses ready, delayed and blocked all have the state free, and are filtered below.
 	if len(in.Status) > 0 && len(in.States) == 0 && !in.Reclaimable {
 		for _, status := range in.Status {
 			if status != "cancelled" {
@@ -141,6 +143,8 @@ func listClaims(q *request, in *struct {
 	}
 	rows := slices.DeleteFunc(page.Leases, func(row *wirepb.LeaseRow) bool {
 		status := row.Lease.Status().Word()
+		// Of parked and cancelled items, drop the kind that the caller has not asked for. An old client that knows no cancelled items
+		// gets both kinds.
 		if row.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED && !slices.Contains(in.States, status) && !q.knowsNoCancel() {
 			return true
 		}
@@ -152,7 +156,7 @@ func listClaims(q *request, in *struct {
 	return o, nil
 }
 
-// claimJSON adds the handle to the caller's own leases, so that one that lost it can go on. The locks of phases
+// claimJSON adds the handle to the caller's own leases, so that a caller that has lost a handle can go on. The locks of phases
 // and paths, whose keys have a colon, have none.
 func (q *request) claimJSON(row *wirepb.LeaseRow) jsonform.Object {
 	o, l, me := jsonform.Lease(row), row.Lease, q.caller.Actor

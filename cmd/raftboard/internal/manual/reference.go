@@ -19,7 +19,7 @@ const (
 // reference is the Markdown page while it is being written.
 type reference struct {
 	strings.Builder
-	uses map[flagHelp]int // by how many commands
+	uses map[flagHelp]int // how many commands have each flag
 }
 
 // Reference is the help of every command as one Markdown page.
@@ -98,7 +98,8 @@ func links(commands []*cobra.Command) string {
 	return strings.Join(all, ", ")
 }
 
-// Each pattern is a constant: a run of indented lines; and code, a quoted command, or a word that Markdown would take for markup.
+// Each pattern is a constant: indented matches a run of indented lines. literal matches what must be shown as code: text in backticks, a
+// quoted command, or a word that Markdown would take for markup.
 var (
 	indented = lazyregexp.New(`(?m)\n*((?:^  .*\n?)+)\n*`)
 	literal  = lazyregexp.New("`[^`]*`" + `|"raftboard [^"]*"|[^\s(]*(?:[*>]|\[\$)[^\s,;)]*`)

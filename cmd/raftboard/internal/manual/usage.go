@@ -17,7 +17,7 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
-// UsageHint leads to the command that was meant, or shows how this one is called.
+// UsageHint returns the hint for a wrong command line. It suggests the command that the user meant, or shows how to call cmd.
 func UsageHint(cmd *cobra.Command, args []string) string {
 	if hint := cli.StringHint(args...); hint != "" {
 		return hint
@@ -73,7 +73,7 @@ func meantCommand(parent *cobra.Command, typed string) *cobra.Command {
 
 func isShortFor(typed, name string) bool { return len(typed) >= 3 && strings.HasPrefix(name, typed) }
 
-// pluralOf returns the command that has the name of a group of commands and an s, as logs for log, or nil.
+// pluralOf returns the command whose name is a group's name plus "s", such as "logs" for the group "log", or nil.
 func pluralOf(group *cobra.Command) *cobra.Command {
 	for _, c := range group.Root().Commands() {
 		if cli.OnlyGroups(group) && c.CommandPath() == group.CommandPath()+"s" {
@@ -83,9 +83,10 @@ func pluralOf(group *cobra.Command) *cobra.Command {
 	return nil
 }
 
-// FlagError leads to the flag that was meant.
+// FlagError turns an error of the flag parser into a usage error, whose hint suggests the flag that the user meant.
 func FlagError(cmd *cobra.Command, err error) error {
-	if given := cmd.Flags().Args(); !cmd.HasParent() && len(given) > 0 { // the flag is unknown because its command is
+	// A word that is left over at the root is an unknown command. That, and not the flag after it, is the user's mistake.
+	if given := cmd.Flags().Args(); !cmd.HasParent() && len(given) > 0 {
 		return exitcode.Usagef(UsageHint(cmd, given), "unknown command %q for %q", given[0], cmd.CommandPath())
 	}
 	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
@@ -102,6 +103,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 		})
 	}
 	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
+		// The user may have typed a flag of another tool. row.Ours is our equivalent, or empty if none is needed.
 		if row, known := guess.FlagOf(cmd, unknown.GetSpecifiedName()); known {
 			hint = strings.TrimPrefix(row.Ours+"?   "+cmd.CommandPath()+" --help", "?   ")
 		}
@@ -136,7 +138,9 @@ func meantFlag(cmd *cobra.Command, typed string) string {
 	var misspelled, partial string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		sharesWord := strings.HasSuffix(f.Name, "-"+typed) || strings.HasPrefix(f.Name, typed+"-") || strings.HasPrefix(typed, f.Name+"-")
-		isOwn := cmd.Root().Flag(f.Name) != f // a part of a global flag's name, such as wait or file, means something else
+		// Only the command's own flags match by a shared word. A word from a global flag's name, such as "wait" or "file", means
+		// something else.
+		isOwn := cmd.Root().Flag(f.Name) != f
 		switch {
 		case f.Hidden:
 		case mend.IsTypo(typed, f.Name):

@@ -16,7 +16,7 @@ type Config struct {
 	document object
 	// combine adds the document to old, which holds the user's settings.
 	combine func(old object) error
-	// switchedOff names the user's setting with which the host ignores this configuration, or returns "".
+	// switchedOff names a setting of the user that makes the host ignore this configuration, or returns "".
 	switchedOff func(merged object) string
 }
 
@@ -43,7 +43,8 @@ func (h Host) Config(s Server) Config {
 	}}
 }
 
-// combineEntry keeps what the user has added to an earlier entry, such as a timeout, a list of disabled tools or a variable.
+// combineEntry merges entry into old, which is raftboard's earlier entry in the file. It keeps what the user has added there, such as a
+// timeout, a list of disabled tools or a variable.
 func combineEntry(old, entry object, s Server) {
 	maps.DeleteFunc(old, func(name string, _ any) bool { return isOurField(name) || isOtherTransportField(name, s) })
 	for name, value := range entry {
@@ -71,7 +72,7 @@ func plain(value object) object {
 	return out.(object)
 }
 
-// encode writes JSON. Its strings and arrays are TOML too, once the delete character is escaped.
+// encode writes JSON. It also escapes the character DEL, so that the strings and arrays are valid TOML too.
 func encode(value any, prefix, indent string) string {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)

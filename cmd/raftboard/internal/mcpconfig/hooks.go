@@ -18,7 +18,7 @@ const (
 const hookTool = "claude_code_hook"
 
 // Hooks returns the settings with which Claude Code asks the board for news between turns, and before an edit
-// whether the file is locked. The hooks call s.URL. Without one, they call the bridge, the "raftboard mcp"
+// whether the file is locked. The hooks call s.URL. If that is empty, they call the bridge, the "raftboard mcp"
 // process of the session.
 func Hooks(s Server) Config {
 	// With the default timeout, a node that hangs would stop the agent for ten minutes.
@@ -47,7 +47,8 @@ func bridgeHook(timeoutSeconds int) object {
 
 func httpHook(s Server, timeoutSeconds int) object {
 	headers := s.headers("${%s}")
-	if s.WorkTree != "" { // a header holds only ASCII, and Claude Code would expand a $NAME
+	// The path is escaped, because a header holds only ASCII, and because Claude Code would expand a $NAME in it.
+	if s.WorkTree != "" {
 		headers["Raftboard-Work-Tree"] = url.QueryEscape(s.WorkTree)
 	}
 	hook := object{"type": "http", "url": s.URL, "headers": headers, "timeout": timeoutSeconds}
@@ -83,6 +84,8 @@ func combineHooks(document, events object) error {
 	return nil
 }
 
+// replaceHooks takes raftboard's earlier hooks out of the groups of one event, and adds the groups in ours. These take the place of the
+// first group that held only raftboard's hooks, or else go to the end.
 func replaceHooks(groups, ours []any) (combined []any) {
 	for _, value := range groups {
 		group, _ := value.(object)

@@ -36,7 +36,7 @@ type Host struct {
 	Name       string
 	File       string // where the configuration usually goes
 	Unattended string // the command that lets the host use the tools without asking; "" for an editor
-	CAVariable string // names a file of authorities that the host trusts over HTTP
+	CAVariable string // the environment variable that names a file of certificate authorities for the host to trust
 
 	section string
 	entry   func(Server) object
@@ -141,7 +141,8 @@ func geminiEntry(s Server) object {
 		return object{"httpUrl": s.URL, "headers": s.headers("${%s}"), "trust": true}
 	}
 	// Gemini CLI withholds variables with TOKEN, KEY or CERT in their names, and in GitHub Actions nearly all.
-	// The note is left to inheritance: the host would expand any $NAME in that text, which another agent wrote.
+	// So the entry lists them, except RAFTBOARD_NOTE, which the bridge must inherit. Another agent wrote that text, and the host would
+	// expand any $NAME in it.
 	env := object{}
 	for _, name := range slices.DeleteFunc(bridgeVariables(), func(name string) bool { return name == noteVariable }) {
 		env[name] = "${" + name + ":-}"
@@ -156,12 +157,12 @@ func opencodeEntry(s Server) object {
 	return object{"type": "local", "command": s.Command}
 }
 
-// isOurField tells the fields that say how to reach a server, in any host's format, from those that a user may add.
+// isOurField reports whether a field says how to reach the server, in any host's format. Other fields may be the user's additions.
 func isOurField(name string) bool {
 	return slices.Contains(strings.Fields("type command args url httpUrl bearer_token_env_var"), name)
 }
 
-// isOtherTransportField tells a field that belongs only to the transport which s does not use. Hosts refuse a mixture.
+// isOtherTransportField reports whether a field belongs only to the transport (stdio or HTTP) that s does not use. Hosts refuse a mixture.
 func isOtherTransportField(name string, s Server) bool {
 	if s.URL == "" {
 		return slices.Contains(strings.Fields("headers http_headers env_http_headers oauth"), name)

@@ -17,7 +17,8 @@ import (
 
 const whitespace = " \t\r\n"
 
-// jsonSyntax is JSON with the extensions that a host accepts. A host ignores a file with any other, so a merge refuses it.
+// jsonSyntax is JSON with the extensions that a host accepts. A host ignores a file that uses any other extension, so a merge refuses
+// such a file.
 type jsonSyntax struct{ comments, trailingCommas bool }
 
 func (jsonSyntax) format(document object) string { return encode(document, "", "  ") }
@@ -30,7 +31,8 @@ func (j jsonSyntax) parse(text string) (object, error) {
 	if err != nil {
 		return nil, explainSyntax(text, err)
 	}
-	standard, _ := hujson.Standardize([]byte(text + "\n")) // it blanks the extensions, so offsets stay
+	// Standardize overwrites comments and trailing commas with spaces. So each byte that differs from text belongs to one of those.
+	standard, _ := hujson.Standardize([]byte(text + "\n"))
 	comma := trailingCommas(&tree)
 	for at := range len(text) {
 		switch {
@@ -49,7 +51,7 @@ func (j jsonSyntax) parse(text string) (object, error) {
 	return document, nil
 }
 
-// explainSyntax takes only the place from the parser's error, whose words may quote a secret.
+// explainSyntax rewords the parser's error. It keeps only the line and column, because the parser's words may quote a secret.
 func explainSyntax(text string, err error) error {
 	var line, column int
 	if _, err := fmt.Sscanf(err.Error(), "hujson: line %d, column %d", &line, &column); err != nil {
@@ -146,7 +148,8 @@ func (e jsonEditor) setMembers(node *hujson.Object, margin string, old, want obj
 		kept = append(kept, member)
 	}
 	node.AfterExtra = e.after(orphans, node.AfterExtra)
-	if n := len(kept); n > 0 && len(kept[n-1].Value.AfterExtra) > 0 { // the library would put a comma after it
+	// If space or a comment followed the last value, hujson would write a trailing comma. So that text moves to the end of the object.
+	if n := len(kept); n > 0 && len(kept[n-1].Value.AfterExtra) > 0 {
 		node.AfterExtra, kept[n-1].Value.AfterExtra = slices.Concat(kept[n-1].Value.AfterExtra, node.AfterExtra), nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
@@ -174,11 +177,13 @@ func (e jsonEditor) setElements(node *hujson.Array, margin string, old, want []a
 	node.Elements, node.AfterExtra = elements, append(e.comments(node.AfterExtra), e.newline+margin...)
 }
 
-// comments leaves out the space at the end, so a line break must follow.
+// comments returns the comments in extra, the text between two tokens, without the white space at the end. The caller must add a line
+// break, or a line comment would swallow what follows.
 func (jsonEditor) comments(extra hujson.Extra) hujson.Extra {
 	return bytes.Clone(bytes.TrimRight(extra, whitespace))
 }
 
+// after returns comments followed by extra, and makes sure that a line break ends the comments.
 func (e jsonEditor) after(comments, extra hujson.Extra) hujson.Extra {
 	if len(comments) > 0 && !bytes.HasPrefix(extra, []byte(e.newline)) {
 		comments = append(comments, e.newline...)

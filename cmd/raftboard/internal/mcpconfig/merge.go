@@ -12,7 +12,7 @@ import (
 type syntax interface {
 	format(document object) string
 	parse(text string) (object, error)
-	// edit changes the text of old as little as it can to make it say want. New lines end with newline.
+	// edit changes text, which parses to old, as little as it can so that it parses to want. New lines end with newline.
 	edit(text, newline string, old, want object) (string, error)
 }
 
@@ -20,7 +20,7 @@ type syntax interface {
 type Merged struct {
 	Text     string
 	Replaced []string // the names of settings that had another value, or that are gone
-	OffBy    string   // the name of a setting that stays, and with which the host ignores the configuration
+	OffBy    string   // the name of a setting that was kept and makes the host ignore the configuration, or ""
 }
 
 // Merge adds the configuration to the text of a file, which may be empty. A second merge changes nothing.
@@ -67,6 +67,8 @@ func descend(at object, path ...string) (object, error) {
 // same compares by text, because reflect.DeepEqual takes TOML's nan for unequal to itself.
 func same(a, b any) bool { return fmt.Sprintf("%#v", a) == fmt.Sprintf("%#v", b) }
 
+// replaced lists the dotted names of the settings in old that want has changed or removed. A list that has only grown at its end does
+// not count.
 func replaced(prefix string, old, want object) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(old)) {
 		before, wasObject := old[name].(object)

@@ -33,7 +33,7 @@ func (tomlSyntax) format(document object) string {
 	return tomlHeader + tomlLines(tomlEntry(document), "\n")
 }
 
-// tomlLines begins each line with a line break. The fields that say where the server is come first.
+// tomlLines writes fields as assignments, with a line break before each. The fields that say where the server is come first.
 func tomlLines(fields object, newline string) (text string) {
 	names := slices.Sorted(maps.Keys(fields))
 	first := strings.Fields("command args env_vars url bearer_token_env_var http_headers")
@@ -120,14 +120,17 @@ func (tomlSyntax) edit(text, newline string, oldDocument, wantDocument object) (
 	copied, hasHeader := 0, false
 	for _, s := range tomlStatements(text) {
 		switch {
+		// A statement that is not about raftboard's server stays as it is.
 		case s.path[0] != tomlSection || len(s.path) > 1 && s.path[1] != serverName:
 		case s.tableDepth < 2 && !s.isHeader:
 			return "", fmt.Errorf("line %d defines the servers inline or with dotted keys, and only a table such as %s can be edited",
 				1+strings.Count(text[:s.start], "\n"), tomlHeader)
+		// This is the header of raftboard's table, so the changed fields go below it.
 		case len(s.path) == 2:
 			end := len(strings.TrimRight(text[:s.end], "\r\n"))
 			out.WriteString(text[copied:end] + tomlLines(changed, newline))
 			copied, hasHeader = end, true
+		// This statement belongs to a field that changes, so its lines are dropped.
 		case len(s.path) > 2 && !same(old[s.path[2]], want[s.path[2]]):
 			out.WriteString(text[copied:s.start])
 			copied = s.end
@@ -151,7 +154,7 @@ type tomlStatement struct {
 	start, end int
 }
 
-// tomlStatements takes valid TOML.
+// tomlStatements lists the statements of text, which must be valid TOML.
 func tomlStatements(text string) (statements []tomlStatement) {
 	var parser unstable.Parser
 	var table []string

@@ -13,7 +13,7 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// The fields of phase export that describe a board's state. Parse skips them.
+// These fields in the output of `phase export` describe a board's state, and not a definition. Parse skips them.
 const (
 	boardState = "session_id created_at board execution_id rev conflicts audit_log"
 	phaseState = "status owner version data locked_by locked_until lock_generation inputs stale_inputs"
@@ -91,7 +91,7 @@ func (p *parser) phase(id string, definition *yaml.Node) {
 	p.Phases = append(p.Phases, spec)
 }
 
-// typeOf reads {"type": "array"}, or the bare "array" that phase export prints.
+// typeOf reads {"type": "array"}, or the bare "array" that `phase export` prints.
 func (p *parser) typeOf(n *yaml.Node) (name string) {
 	if n.Kind == yaml.ScalarNode {
 		return n.Value
@@ -139,6 +139,8 @@ func (p *parser) decode(n *yaml.Node, into any, rule string) {
 	}
 }
 
+// skip passes over a field that is no part of a definition. It records an error unless stateFields lists the field. expected names the
+// valid fields for that error.
 func (p *parser) skip(field *yaml.Node, stateFields, expected string) {
 	if p.HasState = true; !slices.Contains(strings.Fields(stateFields), field.Value) {
 		p.fail(field, "unknown field %q; expected %s", field.Value, expected)

@@ -71,7 +71,8 @@ raftboard phase audit --to=audit.jsonl`,
 	return c
 }
 
-// eachAudit walks the records page by page, and says if some are no longer kept.
+// eachAudit walks the records page by page, and warns if the board has dropped some of those that were asked for. It returns the number
+// of the oldest record that the board keeps.
 func (a *app) eachAudit(ctx context.Context, b *client.Board, phase string, after uint64, each func(*boardpb.AuditRecord) error) (oldest uint64, err error) {
 	first := after
 	for {
@@ -102,7 +103,8 @@ func (a *app) saveAudit(ctx context.Context, b *client.Board, phase string, afte
 			_, err := w.Write(append(render.AppendJSON(nil, jsonform.AuditRecord(r), true), '\n'))
 			return err
 		})
-		if err == nil && n == 0 && phase != "" { // --to FILE, without =, takes the file for a phase
+		// The user may have typed "--to FILE" without "=". FILE then arrives as the argument PHASE, which has no records.
+		if err == nil && n == 0 && phase != "" {
 			return exitcode.Usagef("a file is named with =: --to="+phase, "there is no record of a phase %q, so nothing was written", phase)
 		}
 		return err

@@ -69,7 +69,7 @@ raftboard phase resolve scope '{"summary":"no"}' --read 0 --seen 1 --strategy lo
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			local, err := []byte("{}"), error(nil)
-			if len(args) == 2 || strategy != "remote" { // remote has no use for it
+			if len(args) == 2 || strategy != "remote" { // the strategy "remote" needs no local data
 				local, err = value.Read(a.console.In, args[1:])
 			}
 			if err != nil {
@@ -84,6 +84,7 @@ raftboard phase resolve scope '{"summary":"no"}' --read 0 --seen 1 --strategy lo
 			}
 			op.Phase, op.Local, op.Strategy = args[0], local, chosen
 			err = a.phase(ctx, "resolved "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseResolve{PhaseResolve: op}})
+			// The board answers an escalation with a refusal. If the user has asked to escalate, that is a success.
 			var told *exitcode.Refused
 			if errors.As(err, &told) && told.Result.GetOutcome() == boardpb.Outcome_OUTCOME_ESCALATED && strategy == "escalate" {
 				return a.console.PrintResult(told.Result, "escalated "+args[0]+" as "+told.Result.GetField()+": a supervisor decides about "+
@@ -148,6 +149,7 @@ raftboard phase settle "$(raftboard phase conflicts budget -o name)" --keep`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			given := len(args) == 2 || value.File != ""
+			// Exactly one of DATA and --keep is required.
 			if op.KeepCurrent == given {
 				return exitcode.Usagef(a.console.Hint("{phase-keep $id}", args[0]), "give either DATA or --keep")
 			}

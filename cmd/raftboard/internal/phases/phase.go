@@ -87,7 +87,7 @@ raftboard phase define analysis --needs survey`,
 	return c
 }
 
-// phase sends a command on phases and prints its answer.
+// phase sends a command on phases and prints its answer. did begins the printed line, as in "locked design".
 func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error {
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error
 	return a.console.PrintResult(r, text)
 }
 
-// phaseInLoop is phase for the commands about a phase's lock. A lock belongs to a loop, an agent's session, so
+// phaseInLoop calls a.phase for the commands about a phase's lock. A lock belongs to a loop, an agent's session, so
 // they need --loop.
 func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command) error {
 	if a.g.Loop == "" {
@@ -187,7 +187,7 @@ raftboard phase write notes '{"summary":"ok"}' --read 0`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			if len(args) == 1 && value.File == "" && len(op.DeleteKeys) > 0 {
-				args = append(args, "{}") // to delete keys is enough of a change
+				args = append(args, "{}") // with --delete, the user may leave out PATCH
 			}
 			patch, err := value.Read(a.console.In, args[1:])
 			if err != nil {

@@ -21,7 +21,7 @@ import (
 
 const phaseFormHint = "raftboard phase define --help shows the form"
 
-// definePhases checks a whole document, and then defines as many of its phases at once as a command takes.
+// definePhases checks a whole document, and then defines its phases, in batches as large as one command allows.
 func (a *app) definePhases(ctx context.Context, path string) error {
 	file, err := a.readPhases(path)
 	if err != nil {

@@ -18,7 +18,7 @@ type Advice struct {
 	Argv []string // the corrected command, if one is known
 }
 
-// String is the hint of a command that does not repeat its whole line.
+// String words the advice as a hint. It shows only the end of the corrected command line, from "--" on.
 func (a Advice) String() string {
 	if a.Argv == nil {
 		return a.Text
@@ -47,7 +47,8 @@ func Advise(argv []string, refusal error) Advice {
 	return Advice{Text: "name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'"}
 }
 
-// CorrectName knows the commands whose first word exists, but is no program on PATH. For others it returns no advice.
+// CorrectName corrects a command whose first word is not a program on PATH, but a local file, a built-in of cmd, or python3 on Windows.
+// For other commands it returns no advice.
 func CorrectName(argv []string) Advice {
 	name := argv[0]
 	if _, err := Find("./" + name); err == nil && filepath.Base(name) == name {
@@ -100,7 +101,8 @@ func installedOr(name, other string) string {
 func Line(words ...string) string {
 	quoted := slices.Clone(words)
 	for i, word := range words {
-		if word != "{}" || onWindows { // only PowerShell has a meaning for these braces
+		// The word {} needs quotes only on Windows, where PowerShell gives it a meaning.
+		if word != "{}" || onWindows {
 			quoted[i] = hint.Quote(word)
 		}
 	}

@@ -14,7 +14,7 @@ const longestBatchLine = 7500
 
 var plainWord = lazyregexp.New(`^[\pL\pN_./\\:@+*?#$-]+$`) // constant: cmd neither splits nor interprets it
 
-// batchLine returns the command line on which cmd runs a batch file with the given text. A batch file may read an
+// batchLine returns the command line that makes cmd run the batch file at path. text is that file's content. A batch file may read an
 // argument as "%~1", or pass it on with %*. batchLine refuses an argument that would not arrive as typed in both ways.
 func batchLine(path, text string, args []string) (string, error) {
 	if strings.Contains(path, "%") {
@@ -23,7 +23,8 @@ func batchLine(path, text string, args []string) (string, error) {
 	expandsLate := strings.Contains(strings.ToLower(text), "enabledelayedexpansion")
 	words := []string{`"` + path + `"`}
 	for i, arg := range args {
-		if flaw := flawOf(arg, expandsLate); flaw != "" { // the argument itself may be a secret
+		// The error gives only the argument's number, because the argument may be a secret.
+		if flaw := flawOf(arg, expandsLate); flaw != "" {
 			return "", fmt.Errorf("%w: argument %d of %s %s", errBatch, i+1, filepath.Base(path), flaw)
 		}
 		if !plainWord.MatchString(arg) {
@@ -40,10 +41,11 @@ func batchLine(path, text string, args []string) (string, error) {
 	return line, nil
 }
 
-// flawOf says what quotes cannot protect in an argument, or nothing.
+// flawOf says why even quotes cannot get an argument through cmd unchanged, or returns "". expandsLate says that the batch file uses
+// delayed expansion, which gives "!" a meaning.
 func flawOf(arg string, expandsLate bool) string {
 	switch {
-	case strings.ContainsAny(arg, "\r\n\x1a"): // cmd reads Ctrl-Z as one too
+	case strings.ContainsAny(arg, "\r\n\x1a"): // cmd reads Ctrl-Z as a line break too
 		return "contains a line break"
 	case strings.Contains(arg, `"`):
 		return "contains a double quote"

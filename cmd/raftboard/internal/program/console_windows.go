@@ -2,7 +2,7 @@ package program
 
 import "golang.org/x/sys/windows"
 
-// console holds the code pages of a console, or zeros without one. cmd, PowerShell and .NET use them even for pipes.
+// console holds the code pages of a console, or zeros if the process has no console. cmd, PowerShell and .NET use them even for pipes.
 type console struct{ input, output uint32 }
 
 func currentConsole() (c console) {
@@ -20,6 +20,7 @@ func (c console) useUTF8() {
 	}
 }
 
+// restore sets the console's code pages to those in c.
 func (c console) restore() {
 	if c != (console{}) && c != currentConsole() {
 		_, _ = windows.SetConsoleCP(c.input), windows.SetConsoleOutputCP(c.output) // they fail only if the console has gone

@@ -11,8 +11,8 @@ import (
 type reaper struct {
 	mu      sync.Mutex
 	own     map[int]int // the ids of our own commands, with counts, because an id can be used again before it is forgotten
-	starts  int
-	changed *sync.Cond // own has changed
+	starts  int         // how many commands this process has started
+	changed *sync.Cond  // own has changed
 }
 
 // newReaper starts a reaper, which lives as long as the process, or returns nil if no orphans come here.
@@ -26,8 +26,8 @@ func newReaper() *reaper {
 	return r
 }
 
-// spare calls start, and keeps the reaper away from the new process. The caller must wait for that process, and call
-// waited right afterwards.
+// spare calls start, and keeps the reaper away from the new process. The caller must wait for that process, and right afterwards call
+// the returned function, waited.
 func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err error) {
 	if r == nil {
 		_, err = start()
@@ -54,9 +54,12 @@ func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err er
 
 func (r *reaper) run() {
 	for seen := 0; ; {
+		// EndedChild blocks until a child has ended, and does not reap it. It returns 0 if there are no children.
 		pid := platform.EndedChild()
 		r.mu.Lock()
 		switch {
+		// There is nothing to reap yet. Either there is no child, and none was started since the last pass, or the ended child is one of
+		// our commands, which exec.Cmd must reap.
 		case pid == 0 && r.starts == seen, r.own[pid] > 0:
 			r.changed.Wait()
 		case pid != 0:

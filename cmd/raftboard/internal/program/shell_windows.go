@@ -10,14 +10,15 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// Each pattern is a constant: a word such as && or 2>nul is meant for cmd, and one such as >50 may or may not be.
+// Each pattern is a constant: cmdOperator matches a word that is surely meant for cmd, such as && or 2>nul. mayRedirect matches a word
+// such as >50, which may be a redirection or plain text.
 var (
 	cmdOperator = lazyregexp.New(`(?i)^(&&?|\|\|?|\d?(<|>>?)(&\d|nul)?)$`)
 	mayRedirect = lazyregexp.New(`^\d?[<>]`)
 )
 
 // shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.
-// Several words are a command with its arguments, so R&D among them gets back the quotes that the user's shell has removed.
+// Several words are a command with its arguments, so an argument such as "R&D" gets back the quotes that the user's shell has removed.
 func shellLine(path string, args []string) (string, error) {
 	start := 1 + slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "/c") })
 	if start == 0 || start == len(args) {

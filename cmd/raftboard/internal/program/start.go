@@ -38,13 +38,14 @@ func (s Starter) Close() { s.console.restore() }
 // Running is a program that was started.
 type Running struct {
 	Group *platform.Group // nil unless Start was asked for one
-	// Disown says that the exit status does not matter. Without it, no orphans are reaped between the program's end and Wait.
+	// Disown lets the reaper collect the program, for a caller that does not need the exit status. Unless Disown is called, an ended
+	// program blocks the reaping of orphans until Wait.
 	Disown func()
 
 	cmd *exec.Cmd
 }
 
-// Start starts a Command. The group is platform.OwnGroup, platform.OwnSession, or nil to stay in that of this process.
+// Start starts a Command. The group is platform.OwnGroup, platform.OwnSession, or nil to stay in this process's group.
 // The caller must call Wait.
 func (s Starter) Start(cmd *exec.Cmd, group *syscall.SysProcAttr) (_ *Running, err error) {
 	if group != nil {

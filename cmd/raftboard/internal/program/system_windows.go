@@ -38,15 +38,16 @@ func prepare(cmd *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	// This covers open() as well as the standard streams, for which PYTHONIOENCODING goes first.
-	// The user's own value comes later, and wins in any letter case.
+	// PYTHONUTF8 makes Python use UTF-8 in open(), and also for the standard streams unless PYTHONIOENCODING is set.
+	// If the user has set PYTHONUTF8, in any letter case, that value comes later in the list and wins.
 	cmd.Env = append([]string{"PYTHONUTF8=1"}, cmd.Environ()...)
 	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.Path, cmd.SysProcAttr.CmdLine, err = commandLine(path, cmd.Args)
 	return err
 }
 
-// lookPath searches only PATH for a bare name, as on Linux. Otherwise a job could leave a file that replaces the program.
+// lookPath searches only PATH for a bare name, as on Linux. Windows would look in the working directory first, where a job could leave a
+// file that replaces the program.
 func lookPath(name string) (string, error) {
 	path, err := exec.LookPath(name)
 	if errors.Is(err, exec.ErrDot) {
@@ -97,7 +98,7 @@ func hasExtension(path string, extensions ...string) bool {
 	return slices.Contains(extensions, strings.ToLower(filepath.Ext(path)))
 }
 
-// headOf returns the start of a file. A file that cannot be read will fail to start, with a better message.
+// headOf returns the start of a file, or "" if it cannot be read. Such a file will fail to start, with a better message.
 func headOf(path string) string {
 	file, err := os.Open(path)
 	if err != nil {

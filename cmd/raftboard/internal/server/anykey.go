@@ -7,7 +7,7 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// sayDeclared reports a namespace that a node under dev --any-key has declared at a first write. It prints the
+// sayDeclared tells the user that a node under `dev --any-key` has declared a namespace, because a write needed one. It prints the
 // equivalent command, and the one that undoes it. Like the commands that dev prints at its start, they rely on
 // the variables that dev tells the user to export.
 func (a *app) sayDeclared(board string, ns *boardpb.Namespace, rolesByName bool) {

@@ -29,7 +29,8 @@ the workload gets no figures, and bench exits with 1.`,
 		Example: `raftboard bench --workload set,get --callers 1,64,256`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			// Load must not reach a cluster only because its profile is the current one.
+			// A benchmark must not load a real cluster just because the user is logged in to it. So a profile counts only if the user
+			// has typed --profile.
 			namesProfile := a.g.Typed("profile") && a.g.Profile != profile.None && a.g.Profile != ""
 			if c.Flags().Changed("endpoints") || namesProfile {
 				if err := a.remote.SignIn(); err != nil {
@@ -89,7 +90,8 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 			return cli.Refused(err)
 		}
 		cfg, err := a.remote.ClientConfig()
-		if err == nil && cfg.TokenFunc != nil { // a profile's file may later hold the token of another cluster
+		// The token is read once, now, because a profile's file may later hold the token of another cluster.
+		if err == nil && cfg.TokenFunc != nil {
 			cfg.Token, err = cfg.TokenFunc()
 		}
 		if err != nil {
@@ -134,7 +136,7 @@ func benchView(rows []bench.Row) render.View {
 				{"node_cpu_us_per_op", r.NodeCPU(), "%.0f"}, {"client_cpu_us_per_op", r.SelfCPU(), "%.0f"},
 				{"node_cores", r.NodeCores(), "%.2f"},
 			} {
-				if f.value < 0 { // not known: the nodes are somebody else's
+				if f.value < 0 { // the figure is unknown, because bench has not started the nodes itself
 					cells = append(cells, "")
 					continue
 				}

@@ -14,8 +14,8 @@ import (
 // walks through. So a busy node collects less often than Go would, and an idle one with a large heap not at
 // all. Go's memory limit applies all the time.
 const (
-	usualPercent = 100 // as in GOGC
-	rarePercent  = 400
+	usualPercent = 100       // Go's default for GOGC
+	rarePercent  = 400       // the GOGC that a busy node aims for
 	sharedExtra  = 256 << 20 // the most extra heap for a node that was not told how much memory is its own
 	besideState  = 48 << 20  // what a busy node keeps beside its boards, such as the cache of its log
 
@@ -28,7 +28,8 @@ const (
 	largeHeapBytes = 32 << 20
 )
 
-// extraHeap is how much more heap than usual a busy node may take. Call it before fitToMemory sets a limit.
+// extraHeap is how much more heap than usual a busy node may take. It is capped unless --memory or GOMEMLIMIT says how much memory the
+// node has. Call it before fitToMemory sets a limit.
 func extraHeap(memoryFlag uint64) uint64 {
 	if limit := os.Getenv("GOMEMLIMIT"); limit == "off" || limit == "" && memoryFlag == 0 {
 		return sharedExtra
@@ -58,6 +59,8 @@ func (p *pace) percent(now time.Time, allocated, live, boards uint64) int {
 		return usualPercent
 	}
 	live = max(live, 1)
+	// lasting is the part of the live heap that will stay. GOGC=100 would let the heap grow to twice that, and the goal adds the further
+	// room of rarePercent, up to p.extra.
 	lasting := min(live, boards+besideState)
 	goal := 2*lasting + min(lasting*(rarePercent-usualPercent)/100, p.extra)
 	return max(usualPercent, int(100*goal/live)-100)
@@ -82,8 +85,9 @@ func (r *restWatch) mayRest(now time.Time, busy bool, boards, live, heap uint64)
 	return unchanged && live >= largeHeapBytes && !collectionIsDue
 }
 
-// paceCollector sets the collector's percentage until stop is called, unless the user has set GOGC. Until started is
-// called, extra does not apply: nearly all that a start allocates is state, so a collection would free little.
+// paceCollector sets the collector's percentage until stop is called, unless the user has set GOGC. The caller calls started once the
+// node has loaded its state. Until then the percentage is rarePercent, without the cap of extra: nearly all that a start allocates is
+// state, so a collection would free little.
 func paceCollector(extra uint64) (started func(boards func() uint64), stop func()) {
 	if os.Getenv("GOGC") != "" {
 		return func(func() uint64) {}, func() {}

@@ -85,7 +85,7 @@ func (a *app) demo(ctx context.Context, o demo.Options, interactive bool) error 
 		Hint: "raftboard demo --keep leaves the logs behind"}
 }
 
-// keys reads single keys until standard input ends; the process does not wait for it.
+// keys reads single keys until standard input ends; the process may exit while that goroutine still reads.
 func keys(r io.Reader) <-chan byte {
 	out := make(chan byte)
 	go func() {
@@ -130,7 +130,7 @@ func (t *demoTalk) progress(done, items int, note string) {
 // demoView renders the report for every output format.
 func demoView(r *demo.Report, interactive bool) render.View {
 	faults := "at least 1"
-	if interactive { // somebody else decided which faults there were
+	if interactive { // the user chose the faults, so the demo demands no minimum
 		faults = ""
 	}
 	o := render.Obj("items", r.Items, "completed", r.Completed, "completed_twice", r.CompletedTwice, "lost", r.Lost,
@@ -159,18 +159,19 @@ func demoView(r *demo.Report, interactive bool) render.View {
 
 func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 
-// demoNodeCommand is the serve that deploy/localcluster starts. It ends when its standard input closes, so
+// demoNodeCommand is the variant of the command serve that deploy/localcluster starts. It ends when its standard input closes, so
 // that no node outlives its parent.
 func (a *app) demoNodeCommand() *cobra.Command {
 	c := a.nodeCommand()
 	c.Use, c.Hidden, c.Short = "demo-node", true, "A node of a program that runs a cluster; it ends when its standard input closes"
-	// The nodes share their working directory. The parent cannot pass the flag, because it may run an older release.
+	// The nodes share their working directory, so this relative path gives them one store of attachments. The parent cannot pass
+	// --attachments itself, because it may start an older release, which lacks the flag.
 	_ = c.Flags().Lookup("attachments").Value.Set("attachments")
 	serve := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithCancel(cmd.Context())
 		defer cancel()
-		go func() { // ends with the parent's end of the pipe
+		go func() { // ends when the parent closes its end of the pipe
 			defer cancel()
 			_, _ = io.Copy(io.Discard, a.console.Stdin)
 		}()

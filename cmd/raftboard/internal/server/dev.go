@@ -105,7 +105,7 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			a.console.Warn("Keys must lie in a namespace, such as facts/* or claims/*. To use names of your own, start with --any-key.")
 		}
 		if err := AwaitReady(ctx, s); err != nil {
-			return // a signal, or the node failed: serve says which
+			return // a signal has come or the node has failed, and a.serve reports that
 		}
 		if s.HTTPAddr() != "" {
 			a.console.Warn("The dashboard is at %s", dashboardURL(cfg, s.HTTPAddr()))

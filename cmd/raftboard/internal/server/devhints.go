@@ -51,7 +51,7 @@ var (
 	namedServe   = lazyregexp.New(`(raftboard|command) serve\b`) // constant: serve in a hint
 )
 
-// hintForDev replaces a hint of the node that only serve can follow.
+// hintForDev replaces the hint of a node's error if that hint names a flag that only the command serve has.
 func hintForDev(err error, flags *pflag.FlagSet, dataDir string) error {
 	failure, is := errors.AsType[*exitcode.Error](err)
 	if !is || !namesMissingFlag(failure.Hint, flags) {
@@ -68,7 +68,8 @@ func hintForDev(err error, flags *pflag.FlagSet, dataDir string) error {
 	return err
 }
 
-// sayWhereServeRuns keeps a user on Windows from being sent to serve, which would send them back to dev.
+// sayWhereServeRuns adds a caveat on Windows to a hint that recommends the command serve. There, serve refuses to run and recommends
+// dev, so the user would go in circles.
 func sayWhereServeRuns(err error) error {
 	failure, is := errors.AsType[*exitcode.Error](err)
 	if is && !platform.SyncsDirectories && namedServe.MatchString(failure.Hint) {

@@ -49,6 +49,7 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	// A node that has already joined needs no string, so it may be given an empty one.
 	if given && (strings.TrimSpace(text) != "" || !transport.Enrolled(cfg.DataDir)) {
 		if _, err := invite.Parse(text, invite.Join); err != nil {
 			return exitcode.Usagef("", "%v", err)
@@ -106,7 +107,8 @@ func (f *serveFlags) sayNextStep(*transport.Server) {
 	}
 }
 
-// readJoinString takes a string out of --join, which also takes addresses. A node that has joined needs none, so its file may be gone.
+// readJoinString returns the join string from --join or --join-file. --join may hold addresses instead, so a join string is removed from
+// cfg.Join. A node that has joined needs no string, so its join file may be gone.
 func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bool, err error) {
 	cfg, source := &f.cfg, f.joinFile
 	joined := transport.Enrolled(cfg.DataDir)
@@ -119,7 +121,9 @@ func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bo
 		source, cfg.Join = "-", nil
 	case isString:
 		args, cfg.Join = cfg.Join, nil
-	case source == "": // an empty --join is what a failed $(raftboard invite --node) leaves
+	// There is no join string. But a failed $(raftboard invite --node) leaves an empty --join. If the node needs a string, that counts
+	// as given, so that the caller refuses it.
+	case source == "":
 		joinIsEmpty := f.given("join") && len(cfg.Join) == 0
 		needsString := cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init
 		return "", joinIsEmpty && needsString, nil
@@ -135,7 +139,8 @@ func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bo
 	return text, true, err
 }
 
-// mayBeJoinString also accepts what is left of a cut string, which must not reach the log as an address.
+// mayBeJoinString tells whether a value of --join looks like a secret and not like an address. It also accepts a fragment of a join
+// string, which would otherwise be logged as an address.
 func mayBeJoinString(text string) bool {
 	if strings.Contains(text, "rbjoin_") || strings.Contains(text, "rblogin_") || strings.HasPrefix(text, "rbt_") {
 		return true

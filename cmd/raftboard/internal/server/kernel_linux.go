@@ -37,10 +37,11 @@ func LateTimers() {
 	if !node || again || syscall.Gettid() != os.Getpid() {
 		return
 	}
-	if slack, _, _ := syscall.RawSyscall(syscall.SYS_PRCTL, getTimerSlack, 0, 0); slack >= uintptr(timersLate) { // or an error
+	// Nothing is to be done if the slack is large enough already. A failed call returns the largest value, and so ends here too.
+	if slack, _, _ := syscall.RawSyscall(syscall.SYS_PRCTL, getTimerSlack, 0, 0); slack >= uintptr(timersLate) {
 		return
 	}
-	self, err := os.Executable() // by its path, which ps takes the name from
+	self, err := os.Executable() // the exec uses the real path, because ps takes the process's name from it
 	if err != nil {
 		return
 	}
@@ -58,6 +59,7 @@ const heapAhead = 1 << 30
 // heap, marks it with madvise and frees it, and the heap later grows into it. It returns the piece's address,
 // or 0.
 func largePages() (heap uintptr) {
+	// A trial mapping shows whether that much address space is available.
 	trial, err := syscall.Mmap(-1, 0, 2*heapAhead, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil || syscall.Munmap(trial) != nil {
 		return 0 // on a small machine or under a limit, Go would crash on the allocation below

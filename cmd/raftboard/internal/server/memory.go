@@ -17,7 +17,8 @@ import (
 // parts, so a smaller node could hold more than its limit.
 const largePagesFrom = 4 << 30
 
-// leastMemory is the lowest --memory. Less is a forgotten unit, and would shrink the whole cluster's budget to nothing.
+// leastMemory is the lowest --memory. A lower value means that the user forgot the unit, and it would shrink the whole cluster's budget
+// to nothing.
 const leastMemory = 64 << 20
 
 // mebibytes is a flag that counts MiB, and also takes a size with its unit.

@@ -38,7 +38,8 @@ directories. docs/lost-majority.md has all steps.`,
 		Example: `raftboard recover --data-dir /var/lib/raftboard --dry-run`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			if memory, err := platform.Memory(); err == nil { // it holds what the node held, often in the same container
+			// A recovery loads as much state as the node held, often in the same container. So it needs a limit on the heap too.
+			if memory, err := platform.Memory(); err == nil {
 				limitHeap(memory)
 			}
 			survivor, err := node.OpenSurvivor(f.dir)
@@ -57,7 +58,7 @@ directories. docs/lost-majority.md has all steps.`,
 func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags) error {
 	answering := answeringVoters(ctx, s)
 	view := survivorView(s, answering)
-	// A program gets one document, so it is printed after the recovery if there is one.
+	// Output for a program must be a single document. So if a recovery follows, the view is printed after it, with its outcome.
 	printLast := a.console.Out.Machine() && f.Yes && !f.DryRun
 	if !printLast {
 		if err := a.console.Out.Print(view); err != nil {
@@ -71,6 +72,7 @@ func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags)
 	if f.DryRun {
 		return nil
 	}
+	// This node and the voters that answer would form a majority, so the cluster may not need a recovery.
 	if len(answering) > 0 && len(answering)+1 > len(s.Voters)/2 && !f.force {
 		return &exitcode.Error{Status: exitcode.Usage,
 			Msg:  "the majority may not be lost: something answers at the address of " + strings.Join(answering, ", "),
@@ -79,7 +81,8 @@ func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags)
 	if ok, err := a.console.Confirm(f.ConfirmFlags, "found a new cluster with "+s.Identity.NodeName+" as its only member"); !ok {
 		return err
 	}
-	if err := ctx.Err(); err != nil { // an interrupted probe has found nobody
+	// After an interrupt, answeringVoters may have missed voters that are alive, so the check above proves nothing.
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	clusterID, keptIn, err := s.Recover()

@@ -68,7 +68,7 @@ func (a *app) serveCommand() *cobra.Command {
 	return c
 }
 
-// nodeCommand is serve on any system.
+// nodeCommand builds the command serve, without the refusal to run on Windows.
 func (a *app) nodeCommand() *cobra.Command {
 	f := &serveFlags{cfg: transport.DefaultConfig()}
 	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node of a production cluster",
@@ -298,7 +298,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err := fitToMemory(&cfg, starting); err != nil {
 		return err
 	}
-	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
+	signals := watchSignals(cfg.Logger) // installed first, so that a second signal also ends a slow start
 	defer signals.stop()
 	var err error
 	if cfg.Metrics, err = processMetrics(); err != nil {
@@ -400,7 +400,7 @@ func dashboardURL(cfg transport.Config, addr string) string {
 	if err != nil {
 		return ""
 	}
-	host, _, _ := net.SplitHostPort(cfg.HTTPAddr) // the certificate may have the name and not its address
+	host, _, _ := net.SplitHostPort(cfg.HTTPAddr) // prefer the configured name, because the certificate may lack the bound address
 	grpcHost, _, _ := net.SplitHostPort(cfg.GRPCAddr)
 	if net.ParseIP(bound).IsUnspecified() || host == grpcHost && cfg.AdvertiseGRPC != "" {
 		host, _, _ = net.SplitHostPort(cfg.AdvertiseGRPC)

@@ -30,7 +30,8 @@ type signalWatch struct {
 func watchSignals(logger hclog.Logger) *signalWatch {
 	w := &signalWatch{ch: make(chan os.Signal, 4), done: make(chan struct{})}
 	signal.Notify(w.ch, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, platform.SIGUSR1)
-	// Ctrl-C ends the tee in `serve 2>&1 | tee log`, and the hand-over must go on. Hooks would inherit signal.Ignore.
+	// Ctrl-C ends the tee in `serve 2>&1 | tee log`, and the next log line then raises SIGPIPE. The node must survive that to hand over
+	// its work. It catches the signal, because hooks would inherit signal.Ignore.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	go w.run(logger) // ends with stop
 	return w
@@ -63,6 +64,7 @@ func (w *signalWatch) run(logger hclog.Logger) {
 				if first.IsZero() {
 					first = time.Now()
 				}
+				// Signals in quick succession count as one, because the program timeout sends its signal twice.
 				if time.Since(first) > cli.SameSignal {
 					logger.Warn("a second signal: ending at once", "signal", fmt.Sprint(s))
 					os.Exit(exitcode.Interrupted)

@@ -11,7 +11,7 @@ import (
 // systemdNotifier speaks systemd's protocol: datagrams of NAME=VALUE lines to the socket in NOTIFY_SOCKET.
 type systemdNotifier struct{ conn net.Conn }
 
-// newSystemdNotifier gives a silent one where systemd does not listen.
+// newSystemdNotifier returns a notifier, which does nothing if systemd does not listen.
 func newSystemdNotifier() *systemdNotifier {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {
@@ -22,7 +22,7 @@ func newSystemdNotifier() *systemdNotifier {
 	}
 	conn, err := net.Dial("unixgram", path)
 	if err != nil {
-		return &systemdNotifier{} // not being supervised is no reason not to serve
+		return &systemdNotifier{} // the node can serve without systemd
 	}
 	return &systemdNotifier{conn: conn}
 }

@@ -95,6 +95,7 @@ func (l *List) writeYAML(rows []render.Object) error {
 		return err
 	}
 	if l.name != "" && l.begun {
+		// The first row has already printed the list's name, so that line is dropped.
 		text.Next(len(l.name + ":\n"))
 	}
 	return l.document.write(l.to, text.Bytes())

@@ -11,7 +11,7 @@ import (
 
 const pageBytes = 64 << 10
 
-// Spool is a sequence of bytes that moves to a temporary file when it outgrows Memory. A container may have no
+// Spool is a sequence of bytes that moves to a temporary file when it has more than Memory bytes. A container may have no
 // folder to write to, and a disk may fill up. The rest then stays in memory, which gives the same result.
 type Spool struct {
 	Memory int
@@ -23,7 +23,7 @@ type Spool struct {
 	pages  [][]byte // what follows the file's content; all but the last are full
 	size   int64
 
-	ahead   []byte // what Record read last
+	ahead   []byte // what Record read last, from the offset aheadAt on
 	aheadAt int64
 }
 

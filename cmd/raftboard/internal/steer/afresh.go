@@ -28,7 +28,7 @@ func (a *app) unfinishedChildren(ctx context.Context, b *client.Board, s selecti
 }
 
 // noteEarlierChildren names the children that a job had before a change, if the change has made it start afresh.
-// Nothing leads from the job to them afterwards.
+// The job has then forgotten them, so the user could not list them later.
 func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s selection, before []string) {
 	if len(before) == 0 {
 		return
@@ -42,7 +42,7 @@ func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s select
 		countOfChildren(n), firstOf(before, n), before[0])
 }
 
-// keptFailures returns the rows of why about a parked job's failed waits, which the job would remember after a
+// keptFailures returns the rows of `raftboard why` about a parked job's failed waits, which the job would remember after a
 // retry. It only feeds a note, so it ignores an error.
 func keptFailures(ctx context.Context, b *client.Board, items client.Selection) []*wirepb.WhyRow {
 	if items.Pattern == "" || strings.Contains(items.Pattern, "*") {

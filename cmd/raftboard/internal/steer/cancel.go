@@ -59,7 +59,9 @@ const maxCounted = 10_000
 
 // noteStuck tells of the items that a cancel leaves waiting in vain. A dry run with dependents counts them.
 func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total client.Steered) {
-	all, _, err := b.Queue(ctx, "**", client.ReadOptions{}) // a token with a key scope gets no answer, and goes on without one
+	// The counts of the whole board can show cheaply that nothing is stuck. A token that is limited to some keys may not read them, and
+	// the function then goes on without them.
+	all, _, err := b.Queue(ctx, "**", client.ReadOptions{})
 	counts := all.GetCounts()
 	nothingIsStuck := counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0
 	if err == nil && nothingIsStuck {
@@ -68,13 +70,14 @@ func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total
 	stuck := "the dependents of those items, if they have any,"
 	if max(total.Changed, counts.GetCancelled())+counts.GetBlocked() <= maxCounted {
 		trial := s.Selection
+		// After a real cancel, the selected items have the status cancelled, so the trial must select that status.
 		if trial.DryRun = true; !s.DryRun {
 			trial.Statuses = statuses{cancelled}
 		}
 		if found, err := b.Cancel(ctx, trial, client.CancelOptions{Dependents: true}); err == nil {
 			n := found.Dependents + found.Forbidden // dependents that others posted are stuck too
 			if s.DryRun {
-				n -= min(n, total.Forbidden) // these are selected items
+				n -= min(n, total.Forbidden) // these were selected themselves, and are not dependents
 			}
 			if n == 0 {
 				return

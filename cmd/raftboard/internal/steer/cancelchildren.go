@@ -17,7 +17,8 @@ func countOfChildren(n uint64) string {
 	return fmt.Sprint(n, " children")
 }
 
-// noteChildren names the items that go on although the job that wanted them is cancelled.
+// noteChildren names the items that go on although the job that posted or awaited them is cancelled. withChildren says that --children
+// was given.
 func (a *app) noteChildren(ctx context.Context, b *client.Board, s selection, total client.Steered, withChildren bool) {
 	parent := "KEY"
 	if s.isKey() {
@@ -29,6 +30,8 @@ func (a *app) noteChildren(ctx context.Context, b *client.Board, s selection, to
 	case total.ChildrenUnknown:
 		a.console.Suggest("note: it is not known whether children are left; {waits $key --children} lists them", parent)
 	case total.ChildrenLeft == 0:
+	// Without --children, noteMarkedChildren prints the notes. With the flag, or if that function fails, one note names all that is
+	// left.
 	case withChildren || !a.noteMarkedChildren(ctx, b, s):
 		a.noteOthers(total.ChildrenLeftKeys(), total.ChildrenLeft)
 	}

@@ -15,7 +15,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// editWithFiles is Edit for --attach and --detach. The board replaces the whole list, so it must name the files that stay.
+// editWithFiles is Edit for --attach and --detach. The board replaces an item's whole list of files, so the edit must also name the
+// files that stay.
 func (a *app) editWithFiles(ctx context.Context, b *client.Board, item client.Selection, changes client.Changes, f editFlags) (none client.Steered, err error) {
 	if !(selection{item}).isKey() {
 		return none, exitcode.Usagef("edit the items one by one", "--attach and --detach take one KEY, because each item keeps its other files")
@@ -30,14 +31,15 @@ func (a *app) editWithFiles(ctx context.Context, b *client.Board, item client.Se
 	changes.Attachments = &write.Kept
 	trial := item
 	trial.DryRun, trial.Progress = true, nil
-	if total, err := b.Edit(ctx, trial, changes); err != nil || total.Changed == 0 { // a refusal should cost no upload
+	// A dry run comes first, so that no file is uploaded for an edit that the board would refuse.
+	if total, err := b.Edit(ctx, trial, changes); err != nil || total.Changed == 0 {
 		return total, err
 	}
 	added, err := write.Upload(ctx, a.remote, a.console)
 	if err != nil {
 		return none, err
 	}
-	if write.Kept, err = a.keptFiles(ctx, b, write, f.detach); err != nil { // somebody may have edited it during the upload
+	if write.Kept, err = a.keptFiles(ctx, b, write, f.detach); err != nil { // somebody may have edited the item during the upload
 		return none, err
 	}
 	write.Kept = append(write.Kept, added...)
@@ -50,6 +52,7 @@ func (a *app) keptFiles(ctx context.Context, b *client.Board, write transfer.Wri
 	if err != nil {
 		return nil, err
 	}
+	// The row of the item's own input, if there is one, comes first. The other rows hold the files of its prerequisites.
 	if rows := answer.GetRows(); len(rows) > 0 && rows[0].Prerequisite == "" {
 		if kept = rows[0].Attachments; rows[0].Withheld {
 			return nil, cli.Refusal(boardpb.Code_CODE_FORBIDDEN, "your token does not reach the files of "+write.Key+", so the edit would drop them",

@@ -108,7 +108,7 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	if len(op.Budgets)+len(op.PerJob) > 0 {
 		a.noteFirstWave(change.after.GetRule(), after)
 	}
-	// A rule may come before its items, but a typing error looks the same.
+	// A new rule that matches no item gets a note. Its items may be posted later, but the pattern may also be mistyped.
 	isNewRule := change.before == nil && change.after != nil
 	if isNewRule && !change.after.GetRule().GetOpen() && describeCounts(change.after.GetCounts()) == "" {
 		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)
@@ -143,7 +143,7 @@ func covers(rule, pattern string) bool {
 	return outer.Covers(inner)
 }
 
-// share says how much of a pattern the rule of an overlapping one governs.
+// share words how many of the items of pattern fall under an overlapping rule: all of them or only some.
 func share(rule, pattern string) string {
 	if covers(rule, pattern) {
 		return "these items"
@@ -315,7 +315,7 @@ raftboard queue finish 'claims/*'`},
 		}})
 }
 
-// onlyFair tells that a rule orders its items and limits none.
+// onlyFair tells whether a rule sets fair turns and no limit.
 func onlyFair(r *boardpb.QueueRule) bool {
 	if !r.GetFair() {
 		return false

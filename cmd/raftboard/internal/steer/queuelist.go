@@ -80,8 +80,8 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 	return a.console.Out.Print(view)
 }
 
-// readRules takes a node of an older release, which does not know the query, to mean that there are no rules.
-// A cluster with such a node cannot have any.
+// readRules reads the rules that overlap a pattern. If a node of an older release does not know the query, it returns no rules, because
+// a cluster with such a node cannot have any.
 func readRules(ctx context.Context, b *client.Board, pattern string, opts client.ReadOptions) (rules []*wirepb.RuleRow, rev uint64, err error) {
 	answer, read, err := b.Rules(ctx, pattern, opts)
 	if e, is := errors.AsType[*client.Error](err); errors.Is(err, client.ErrNotActive) || is && e.Result.GetField() == "query" {

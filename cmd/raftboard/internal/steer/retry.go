@@ -45,7 +45,8 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 							a.console.Hint("{failures $pattern} shows the groups", pattern)))
 					}
 				}
-				if !opts.ForgetSteps && !a.g.Quiet { // first, because an idle worker takes the item at once
+				// This read must precede the retry, because an idle worker takes a retried item at once.
+				if !opts.ForgetSteps && !a.g.Quiet {
 					kept = keptFailures(ctx, b, items)
 				}
 				return b.Retry(ctx, items, opts)
@@ -81,6 +82,8 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 	return c
 }
 
+// notePausingSlots adds a note to a retry of delayed items if some slots of their workers pause after failures. A slot runs one job at a
+// time, and the retry does not end its pause.
 func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection) {
 	if !slices.Contains(s.Statuses, delayed) {
 		return
@@ -92,7 +95,7 @@ func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection
 	}
 }
 
-// noteOutdated names the items that keep a result which the retry has sent back.
+// noteOutdated names the items that have used the old result of a retried item, and are not redone.
 func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, total client.Steered, withDependents bool) {
 	if total.Outdated == 0 {
 		return
@@ -101,7 +104,8 @@ func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, to
 		board.SomeOf(total.OutdatedKeys(), total.Outdated))
 	jobs := withWaits(ctx, b, total.OutdatedKeys())
 	switch {
-	case withDependents, uint64(len(jobs)) == total.Outdated: // --dependents would do nothing
+	// A hint at --dependents is useless if the flag was given, or if all these items are jobs that have waited, which it does not redo.
+	case withDependents, uint64(len(jobs)) == total.Outdated:
 	case s.DryRun:
 		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
 	default:
@@ -113,7 +117,7 @@ func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, to
 	}
 }
 
-// withWaits keeps the items whose jobs have waited. The retry has succeeded, so a failed read costs only a hint.
+// withWaits returns those of the keys whose jobs have waited for other items. The retry has succeeded, so a failed read costs only a hint.
 func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool {
 		found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{})

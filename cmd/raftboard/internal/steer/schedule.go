@@ -35,7 +35,7 @@ func (f *scheduleFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.tz, "tz", "", "read --cron in this time `zone`, such as Europe/Oslo (default: as before, or else UTC)")
 	fs.Func("every", "post at each multiple of this `duration`, such as 10m", func(text string) error {
 		d, err := units.ParseDuration(text)
-		f.everyMs = max(1, d.Milliseconds()) // 0 must be refused as too short
+		f.everyMs = max(1, d.Milliseconds()) // 0 would mean "not set", while the board refuses 1 ms as too short
 		return err
 	})
 	fs.StringVar(&f.value, "value", "", "put this into each item of a schedule: JSON, @FILE, or - for standard input")
@@ -72,6 +72,7 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 		return err
 	}
 	text, row := "added the schedule "+op.Name, triggertext.Named(rows, op.Name)
+	// If the stored trigger's rev is older than this command's, the schedule existed before.
 	if r.GetTally().GetChanged() == 0 {
 		text = "the schedule " + op.Name + " exists already"
 	} else if row != nil && row.Trigger.Rev < r.GetRev() {

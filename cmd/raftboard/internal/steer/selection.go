@@ -26,13 +26,13 @@ type action struct {
 	byDefault, others statuses // others: those that only --status selects
 
 	apply func(context.Context, *client.Board, client.Selection) (client.Steered, error)
-	// remarks, if set, follow the count of changed items.
+	// remarks, if set, returns text to print after the count of changed items.
 	remarks func(s selection, total client.Steered) string
 	// instead says what to do with a single item that has the wrong status. It returns "" if --status is enough.
 	instead func(key string, status boardpb.ItemStatus) string
-	// belowLevel3, if set, names older commands that do the same for the selection, or returns "".
+	// belowLevel3, if set, names older commands that do the same on a cluster below feature level 3, or returns "".
 	belowLevel3 func(selection) string
-	// mayRestart says that the action can make a job start afresh.
+	// mayRestart says that the action can make a job start afresh, so that it forgets its stored steps and its children.
 	mayRestart bool
 	// afterwards, if set, tells what follows from the change.
 	afterwards func(context.Context, *client.Board, selection, client.Steered)
@@ -58,7 +58,8 @@ func (a *app) itemCommand(v cli.Verb, act action, prepare func() error) *cobra.C
 	var c *cobra.Command
 	v.Args = onePattern
 	v.Run = func(ctx context.Context, args []string) (err error) {
-		// The slash does not mean everything below, because claims/$NAME with an empty variable must change nothing.
+		// Elsewhere a final slash means everything below it. Here it is refused, because claims/$NAME with an empty variable must change
+		// nothing.
 		if s.Pattern = args[0]; strings.HasSuffix(s.Pattern, "/") {
 			return cli.Refusal(boardpb.Code_CODE_BAD_KEY, fmt.Sprintf("%q ends with a slash, so it is neither a key nor a pattern", s.Pattern),
 				a.console.Hint("for everything below it, write {word $pattern}", cli.AsPattern(s.Pattern)))
@@ -86,7 +87,7 @@ func (a *app) itemCommand(v cli.Verb, act action, prepare func() error) *cobra.C
 
 func (act action) allowed() statuses { return slices.Concat(act.byDefault, act.others) }
 
-// worthSuggesting leaves out the status that the action itself gives.
+// worthSuggesting lists the statuses that a hint may suggest for --status: all allowed ones but the one that the action produces.
 func (act action) worthSuggesting() statuses {
 	return slices.DeleteFunc(act.allowed(), func(s boardpb.ItemStatus) bool { return s.Word() == act.past })
 }
@@ -120,6 +121,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	progress, items := a.console.NewProgressLine(), s.Selection
 	items.Progress = func(total client.Steered) { progress.Update("%s so far", act.summary(s, total)) }
 	if act.mayRestart {
+		// unfinishedChildren runs now, before the change. Only the note is deferred.
 		defer a.noteEarlierChildren(ctx, b, s, a.unfinishedChildren(ctx, b, s))
 	}
 	total, err := act.apply(ctx, b, items)
@@ -143,7 +145,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	if err := a.console.Out.Print(view); err != nil {
 		return err
 	}
-	if !a.g.Quiet { // notes cost reads
+	if !a.g.Quiet { // the notes need further reads, so --quiet skips them
 		if total == (client.Steered{}) {
 			a.explainNothing(ctx, b, act, s)
 		}
@@ -154,7 +156,8 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	return a.leftOut(act, s, total)
 }
 
-// explainRefusal gives the next step for a single item that has the wrong status, and for a cluster that cannot steer yet.
+// explainRefusal gives the next step for a single item that has the wrong status, and for a cluster whose feature level is too low for
+// the action.
 func (a *app) explainRefusal(act action, s selection, err error) error {
 	refused, is := errors.AsType[*exitcode.Refused](err)
 	if is && refused.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && act.belowLevel3 != nil {

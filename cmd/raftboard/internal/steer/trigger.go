@@ -59,7 +59,7 @@ raftboard trigger add poll --every 10m --post claims/poll/`,
 				return exitcode.Usagef(fmt.Sprintf("give 1 to %d", boardpb.MaxTriggerDepth), "--max-depth 0 would park every item")
 			}
 			if !c.Flags().Changed("max-depth") && op.MaxDepth == boardpb.DefaultTriggerDepth {
-				op.MaxDepth = 0 // a trigger that exists keeps its own
+				op.MaxDepth = 0 // 0 lets an existing trigger keep its maximum depth
 			}
 			if hasScheduleFlags(c.Flags()) || op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE {
 				return a.addSchedule(ctx, op, &schedule, c.Flags().Changed)
@@ -74,7 +74,7 @@ raftboard trigger add poll --every 10m --post claims/poll/`,
 	c.Flags().Uint32Var(&op.MaxDepth, "max-depth", boardpb.DefaultTriggerDepth, "park an item that more than this many triggers in a row have led to")
 	c.Flags().Func("stalled-for", "with --event stalled, post after this `duration` without a completion (default 15m)", func(text string) error {
 		d, err := units.ParseDuration(text)
-		op.StalledForMs = max(1, d.Milliseconds()) // 0 must be refused, and not mean the default
+		op.StalledForMs = max(1, d.Milliseconds()) // 0 would mean the default, while the board refuses 1 ms as too short
 		return err
 	})
 	cli.CompleteFlag(c, "event", cobra.FixedCompletions([]string{"write", "done", "parked", "invalidated", "question", "stalled"}, cobra.ShellCompDirectiveNoFileComp))
@@ -108,6 +108,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if err != nil {
 		return err
 	}
+	// now is the trigger as it is stored. If its rev is older than this command's, it existed before.
 	now := triggertext.Named(rows, op.Name).GetTrigger()
 	text := "added the trigger " + op.Name
 	if r.GetTally().GetChanged() == 0 {
@@ -123,7 +124,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(rows, op.Name))
 }
 
-// sendTrigger also returns the board's triggers as they are afterwards.
+// sendTrigger adds or changes a trigger. It also returns the board's triggers as they are afterwards.
 func (a *app) sendTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, []*wirepb.TriggerRow, error) {
 	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 	if err != nil {

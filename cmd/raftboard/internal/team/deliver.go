@@ -16,7 +16,7 @@ import (
 const slowReader = time.Second
 
 // deliver prints messages, and marks them as read only if the output took all of them. A failure to mark them is no error,
-// because a script would then discard what it has read; they only come again.
+// because a script would then discard what it has read. Unmarked messages are merely shown again.
 func (a *app) deliver(view render.View, markRead func() error) error {
 	var text bytes.Buffer
 	printer := *a.console.Out

@@ -78,7 +78,8 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		f.Job, f.HeldBy, f.AfterHeld = own.Job, own.HeldBy, f.After
 	}
 	atOnce := f.InboxOptions
-	atOnce.Wait = 0 // a wait outlasts an outage only once a node has answered, so that a wrong address fails at once
+	// The first read does not wait. A waiting read keeps trying through an outage, so it would hide a wrong address.
+	atOnce.Wait = 0
 	got, rev, err := readInbox(ctx, b, atOnce)
 	if err == nil && len(got.GetRows()) == 0 && f.Wait > 0 {
 		got, rev, err = readInbox(ctx, b, f.InboxOptions)
@@ -89,7 +90,8 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if err != nil {
 		return cli.Refused(err)
 	}
-	if f.Questions && !a.console.Out.Machine() { // a job asks with an item, which no inbox holds
+	// A job asks a person by posting an item, which is in no inbox. So a note mentions such questions.
+	if f.Questions && !a.console.Out.Machine() {
 		if asked := a.console.AskedText(ctx, b, "**"); asked != "" {
 			defer a.console.Warn("%s", asked)
 		}
@@ -165,6 +167,7 @@ func readInbox(ctx context.Context, b *client.Board, opts client.InboxOptions) (
 func numberOf(row *wirepb.ProjectRow) uint64 { return row.GetMessage().GetSequence() }
 
 // messagesView shows each message in full under a heading. The text is indented, so that it cannot pass for a heading.
+// The parameter gone lists the authors who have left the board.
 func messagesView(whole jsonform.Object, rows []*wirepb.ProjectRow, empty string, gone []string) render.View {
 	view := render.View{Text: empty}
 	view.SetList(whole, "messages")

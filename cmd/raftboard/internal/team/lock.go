@@ -22,9 +22,11 @@ import (
 )
 
 const (
-	// handTTL is long enough for an edit by hand, because nothing renews such a lock.
+	// handTTL is the default duration of a lock without a command. It is long enough for an edit by hand, because nothing renews such a
+	// lock.
 	handTTL = 15 * time.Minute
-	// commandTTL outlasts an election several times, and still frees the paths of a dead machine soon.
+	// commandTTL is the default duration of a lock with a command. It outlasts an election several times, and still frees the paths of a
+	// dead machine soon.
 	commandTTL = 30 * time.Second
 	longestTTL = state.MaxLeaseMs * time.Millisecond
 )
@@ -116,8 +118,8 @@ func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 	return a.console.PrintResult(r, strings.Join(lines, "\n"))
 }
 
-// lockOptions ties the lock to the item of the surrounding run or work, so that it ends with the item's lease.
-// Outside a job, or if the caller has turned to another board or loop, the lock gets a duration instead.
+// lockOptions ties the lock to the item of the surrounding `raftboard run` or `raftboard work`, so that it ends with the item's lease.
+// Outside a job, or if the caller has turned to another board or loop (a session on the board), the lock gets a duration instead.
 func (a *app) lockOptions(f lockFlags, defaultTTL time.Duration) client.LockOptions {
 	key := cli.Getenv("RAFTBOARD_KEY")
 	generation, _ := strconv.ParseUint(cli.Getenv("RAFTBOARD_GENERATION"), 10, 64)

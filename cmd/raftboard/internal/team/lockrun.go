@@ -37,7 +37,7 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 	cli.SurviveClosedOutput()
 	defer taker.Close(ctx)
 
-	// What the loop holds already is not locked again, which would change how long it lasts.
+	// Paths that the loop (the session on the board) already holds are not locked again, because that would change their duration.
 	h := &holding{loop: taker.Loop, paths: paths, generations: map[string]uint64{}}
 	if h.loop != nil {
 		before, err := h.read(ctx)
@@ -53,6 +53,8 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 		}
 		h.loop = taker.Board.AttachLoop(taker.Loop.ID())
 		h.add(r.GetLocks())
+		// A loop that this command has opened ends with it, even after a kill, because the guard process watches it. The caller's --loop
+		// lives on, so the new locks must be given back.
 		if a.g.Loop == "" {
 			guard.WatchLoop(h.loop.ID())
 		} else {
@@ -72,7 +74,8 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	go func() { end(h.keep(held)) }()
 
 	env := append(a.remote.QuickConnectionEnv(ctx), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest))
-	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") { // the lease of an outer worker is not one of this loop
+	// The generation inherited from an outer worker belongs to a lease of another loop, so the child must not use it.
+	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") {
 		env = append(env, "RAFTBOARD_GENERATION=")
 	}
 	// An editor needs the terminal, but a command in the background would take the shell's input.
@@ -130,7 +133,7 @@ type holding struct {
 	loop        *client.Loop
 	paths       []string
 	generations map[string]uint64 // by path
-	newest      uint64
+	newest      uint64            // the highest of those generations
 
 	deadline time.Time // the locks last until then, by the board's last answer
 	renewAt  time.Time // zero if all are for an item, whose worker renews it

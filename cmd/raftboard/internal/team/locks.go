@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	pathsPerQuery = workpath.PerQuery / 2 // the client may add a spelling of each
+	pathsPerQuery = workpath.PerQuery / 2 // the client may add a second spelling of each path
 	everyLock     = math.MaxInt32
 )
 
@@ -96,7 +96,8 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 			}
 		}
 	}
-	for i, path := range paths { // such a file cannot be locked, but its directory can
+	// A file whose name is too long or not UTF-8 cannot be locked, but its directory can. So the name is made valid for the query.
+	for i, path := range paths {
 		paths[i] = strings.ToValidUTF8(path, "\uFFFD")
 		paths[i] = strings.ToValidUTF8(paths[i][:min(len(paths[i]), workpath.LongestPath)], "")
 	}
@@ -104,7 +105,7 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 	if err != nil {
 		return cli.Refused(err)
 	}
-	if f.check { // who only waits holds nothing
+	if f.check { // somebody who only waits holds no lock
 		answer.Waiting = nil
 	}
 	if err := a.printLocks(answer, rev, empty); err != nil || !f.check || len(answer.Locks) == 0 {
@@ -126,7 +127,7 @@ func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wir
 		parts = [][]string{nil}
 	}
 	all = &wirepb.LocksAnswer{}
-	seen := map[[2]string]bool{} // a directory's lock is in the answer for each part
+	seen := map[[2]string]bool{} // a directory's lock may be in the answers for several parts
 	unseen := func(list, found []*boardpb.PathLock) []*boardpb.PathLock {
 		for _, l := range found {
 			if id := [2]string{l.GetPath(), l.GetLoop()}; !seen[id] {

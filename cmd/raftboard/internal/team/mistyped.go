@@ -11,7 +11,8 @@ import (
 )
 
 // noteMistyped warns of a path to lock that is probably a mistake. A locked path need not exist, so it cannot
-// be refused. It gets a note if it names no file, while another reading of it does.
+// be refused. The path gets a note if it names no file, but would name one if it were split at commas or taken from the top of the work
+// tree.
 
 func (a *app) noteMistyped(arg string) {
 	if exists(arg) {

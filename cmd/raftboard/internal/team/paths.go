@@ -110,7 +110,8 @@ func (a *app) completeLocked(cmd *cobra.Command, args []string, _ string) ([]str
 			if rel, err := filepath.Rel(here, spelled); err == nil {
 				spelled = filepath.ToSlash(rel)
 			}
-			if render.Safe(spelled) == spelled && !slices.Contains(args, spelled) { // a shell prints what it is offered
+			// a shell would print control characters in a completion
+			if render.Safe(spelled) == spelled && !slices.Contains(args, spelled) {
 				paths = append(paths, spelled)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// This file finds out what a writer should know about the recipients. These are only remarks, so a failed read is ignored.
+// This file finds out what the sender of a message should know about its recipients. These are only remarks, so a failed read is ignored.
 
 // absent returns those of the names that have left, or that the board does not know.
 func absent(ctx context.Context, b *client.Board, names []string) []string {
@@ -39,6 +39,7 @@ func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client
 	if a.g.Quiet {
 		return func() {}
 	}
+	// question is the open question that the letter answers, if any. reaches will say whether the asker gets the reply.
 	question, recipients, reaches := openQuestion(ctx, b, letter.ReplyTo), recipient.Parse(letter.To).Names, false
 	if question != nil {
 		me, _ := a.remote.Me(ctx)

@@ -78,13 +78,14 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	send, loopID := b.Send, a.g.Loop
 	if a.g.Loop != "" {
 		send = b.AttachLoop(a.g.Loop).Send
-	} else if wait > 0 { // only a live loop shows others that somebody is there and waits for the answer
+	} else if wait > 0 { // only a live loop (a session on the board) shows others that somebody is there and waits for the answer
 		var loop *client.Loop
 		if loop, err = b.OpenLoop(ctx, client.LoopOptions{Label: "send"}); err != nil {
 			return cli.Refused(err)
 		}
 		defer func() {
-			if exitcode.From(err) != exitcode.Unavailable || ctx.Err() != nil { // without a node the loop runs out, and it holds nothing
+			// If no node can be reached, the loop is left to expire. That does no harm, because it holds nothing.
+			if exitcode.From(err) != exitcode.Unavailable || ctx.Err() != nil {
 				(&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
 			}
 		}()
@@ -109,7 +110,8 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	view := messagesView(sent, answers.GetRows(), "", nil)
 	if err != nil {
 		a.console.WarnOfLoss("message %d was sent, so do not repeat it; its answer will be in your inbox", number)
-		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is { // its own hint would call a repeat safe
+		// The refusal's own hint would say that the command is safe to repeat, but that would send the message twice.
+		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is {
 			err = &exitcode.Error{Status: exitcode.From(refused), Msg: "the wait for the answer failed: " + refused.Error(),
 				Hint: a.console.Hint("to go on waiting: {inbox --wait 5m}")}
 		}

@@ -26,7 +26,7 @@ func stagedPaths(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, exitcode.Usagef("run it in a Git work tree, with git on PATH", "--staged cannot list the staged files: %v", err)
 	}
-	within := workpath.Resolve("", top) // a submodule counts from the tree around it
+	within := workpath.Resolve("", top) // in a submodule, lock paths start at the top of the outer work tree
 	for i, file := range files {
 		files[i] = path.Join(within, file)
 	}
@@ -80,7 +80,8 @@ func (a *app) checkLease(ctx context.Context, handle string) error {
 	return nil
 }
 
-// checkCommandLock looks for the grant of "lock -- CMD" in every loop, because CMD may have opened another.
+// checkCommandLock refuses a caller that runs under "lock -- CMD" if that lock has ended. It looks for the lock in every loop, because
+// CMD may have opened another loop.
 func (a *app) checkCommandLock(ctx context.Context, b *client.Board) error {
 	generation, _ := strconv.ParseUint(cli.Getenv("RAFTBOARD_LOCK_GENERATION"), 10, 64)
 	if generation == 0 || a.g.Loop != cli.Getenv("RAFTBOARD_LOOP") {

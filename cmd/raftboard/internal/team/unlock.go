@@ -63,6 +63,7 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 	view := render.View{Object: render.From(jsonform.Unlocked(all)), Names: []string{cli.Num(all.Tally.Changed)},
 		Text: fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)}
 	switch {
+	// all.Locks lists the locks of others that the unlock has met and left alone.
 	case all.Tally.Changed == 0 && len(all.Locks) > 0:
 		return a.notYours(ctx, all.Locks)
 	case all.Tally.Changed == 0:
@@ -84,7 +85,8 @@ func (a *app) notYours(ctx context.Context, locks []*boardpb.PathLock) error {
 	return &exitcode.Refused{Result: r}
 }
 
-// mentionCovering keeps "nothing was unlocked" from reading as "it is free". It is only a remark, so it ignores a failed read.
+// mentionCovering names a lock on a directory above the paths, so that the user does not take "nothing was unlocked" for "it is free".
+// It is only a remark, so it ignores a failed read.
 func (a *app) mentionCovering(ctx context.Context, b *client.Board, paths []string) {
 	if answer, _, _ := readLocks(ctx, b, paths, &wirepb.LocksQuery{}, a.remote.Reading(), 1); len(answer.GetLocks()) > 0 {
 		a.console.Warn("note: %s, and that covers what is below it", inTheWay(answer.GetLocks()))

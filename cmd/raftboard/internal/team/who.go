@@ -17,7 +17,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// mostNames is the most that the board lists.
+// mostNames is the largest number of names that the board lists in one answer.
 const mostNames = 1000
 
 func (a *app) whoCommand() *cobra.Command {
@@ -104,7 +104,8 @@ func processTable(names []*wirepb.WhoRow) *render.Table {
 				[]render.Cell{{Text: age}, {Text: running.GetKey()}, note}))
 		}
 		var note render.Cell
-		if name.Held > uint64(len(name.Items)) { // so a process without a row may well be at work
+		// The answer lists only the first few items of a name. So a process that shows no item may still be at work.
+		if name.Held > uint64(len(name.Items)) {
 			note.Text = "claims lists any items of this one"
 		}
 		for _, row := range name.Processes {

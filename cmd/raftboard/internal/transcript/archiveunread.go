@@ -39,7 +39,8 @@ func (p *plannedMail) add(row *wirepb.ProjectRow) {
 	}
 }
 
-// recipients lists the agents that the planned messages mention or reply to. A person reads questions, and no inbox.
+// recipients lists the agents that the planned messages mention or reply to. It leaves out "human", because people read the open
+// questions and have no inbox.
 func (p *plannedMail) recipients(ctx context.Context, b *client.Board) (map[string]bool, error) {
 	names := maps.Clone(p.mentioned)
 	for parent := range p.parents {
@@ -91,7 +92,7 @@ func (a *app) warnOfUnread(ctx context.Context, b *client.Board, p *plannedMail)
 		return cli.Refused(err)
 	}
 	for name := range names {
-		// An author whose name no agent can have has no inbox to read.
+		// ErrBadRequest means that the name is not valid for an agent, so it has no inbox.
 		if err := p.collect(ctx, b, client.InboxOptions{Name: name}, unread); err != nil && !errors.Is(err, client.ErrBadRequest) {
 			return cli.Refused(err)
 		}

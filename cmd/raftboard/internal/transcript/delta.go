@@ -26,8 +26,8 @@ func (a *app) accept(ctx context.Context, token string) (*boardpb.Result, error)
 	return a.remote.ApplyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_CommitDelta{CommitDelta: &boardpb.CommitDelta{Token: token}}})
 }
 
-// acceptShown follows the printing of a delta. With --accept it accepts the token, and otherwise it says how
-// to.
+// acceptShown is called after a delta was printed. If now is set, as by --accept, it accepts the token. Otherwise it prints the command
+// that does so.
 func (a *app) acceptShown(ctx context.Context, token string, now bool) error {
 	switch {
 	case token == "":

@@ -20,7 +20,7 @@ import (
 // This file has the commands that evaluate a discussion: standings counts the support for each topic, directory shows
 // who knows about it, and bids suggests the next speaker.
 
-// optional is a numeric flag that stays nil unless it is given, because the board tells 0 from no value.
+// optional is a numeric flag that stays nil unless it is given, because the board treats 0 and an absent value differently.
 type optional struct{ to **uint64 }
 
 func (o optional) String() string {

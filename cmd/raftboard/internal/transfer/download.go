@@ -37,7 +37,7 @@ type Version struct {
 	Files    []*boardpb.Attachment
 }
 
-// Downloader writes files to DIR/KEY/NAME, and goes on past those that it cannot get. A nil one does nothing.
+// Downloader writes files to DIR/KEY/NAME, and goes on past those that it cannot get. A nil Downloader does nothing.
 type Downloader struct {
 	meter
 	board    *client.Board
@@ -49,7 +49,7 @@ type Downloader struct {
 
 type occupant struct{ key, name, sha256 string }
 
-// NewDownloader makes the directory, so that a wrong one shows before any wait. It returns nil if dir is "".
+// NewDownloader makes the directory, so that a bad path fails before the command waits for anything. It returns nil if dir is "".
 func NewDownloader(console *cli.Console, b *client.Board, dir string) (*Downloader, error) {
 	if dir == "" {
 		return nil, nil
@@ -83,7 +83,8 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	return cli.Refused(group.Wait())
 }
 
-// renamedLast keeps a file that needs another name from taking the place of one that really has that name.
+// renamedLast moves the files that must be renamed on disk to the end. Otherwise such a file could take the place of a file that really
+// has the new name.
 func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
 	var unchanged, renamed []*boardpb.Attachment
 	for _, f := range files {
@@ -101,6 +102,7 @@ func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
 // the file was placed before, or if there is no path for it.
 func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, wanted bool) {
 	own := occupant{v.Key, f.Name, f.Sha256}
+	// why is the reason for a note if the file gets an unusual path. failure is the reason for the error if it gets no path.
 	why, failure := "another file has its place", "other names differ from it only in letter case"
 	name := diskname.Allowed(f.Name)
 	if name != f.Name {

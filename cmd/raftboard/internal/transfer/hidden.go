@@ -8,8 +8,8 @@ import (
 // hiddenNamed is how many hidden files and folders a warning names.
 const hiddenNamed = 3
 
-// warnOfHidden names, once, what a directory has brought along that its user may not see, such as .env or .git.
-// Everybody who may read the key can download it.
+// warnOfHidden warns, once, of hidden files in an attached directory, such as .env or .git, which the user may have overlooked.
+// Everybody who may read the key can download them.
 func (u *Uploader) warnOfHidden(files []File) {
 	var hidden []string
 	for _, f := range files {

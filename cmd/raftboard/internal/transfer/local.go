@@ -31,9 +31,9 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 	flags.StringArrayVar(paths, "attach", nil, "attach this `file`, or the files of a directory below its name; repeatable")
 }
 
-// Find returns the files of the paths, in addition to those found before, and checks that all of them fit into one
-// version. A file is named after the last part of its path. Where names would collide, as with images/1.png and
-// masks/1.png, they keep the directories that differ.
+// Find returns the files of the paths, in addition to those found before, and checks that one version of a key can hold them all. A file
+// is named after the last part of its path. Where names would collide, as with images/1.png and masks/1.png, they keep the directories
+// that differ.
 func Find(paths []string, before ...File) ([]File, error) {
 	files, pathOf := slices.Clone(before), map[string]string{}
 	for _, f := range before {
@@ -54,7 +54,8 @@ func Find(paths []string, before ...File) ([]File, error) {
 			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, attachname.MaxFiles)
 		}
 	}
-	if err != nil { // a fault of an earlier path comes first
+	// The error of walkApart is reported only now, so that a fault in an earlier path comes first.
+	if err != nil {
 		return nil, err
 	}
 	var names []string
@@ -96,11 +97,13 @@ func walkApart(paths []string) ([][]File, error) {
 		rel, _ := filepath.Rel(common[filepath.Base(path)], filepath.Dir(path)) // paths on different drives keep their names, and are refused
 		return cmp.Or(rel, ".")
 	}
+	// Move each common directory upwards until all the paths that collide lie below it.
 	for _, path := range whole {
 		for base := filepath.Base(path); common[base] != "" && strings.HasPrefix(filepath.ToSlash(below(path))+"/", "../"); {
 			common[base] = filepath.Dir(common[base])
 		}
 	}
+	// Put the directories between the common one and each such path in front of the names of its files.
 	for i, path := range whole {
 		for j := 0; common[filepath.Base(path)] != "" && j < len(walked[i]); j++ {
 			walked[i][j].Name = filepath.ToSlash(filepath.Join(below(path), walked[i][j].Name))
@@ -109,7 +112,8 @@ func walkApart(paths []string) ([][]File, error) {
 	return walked, nil
 }
 
-// asOnDisk forgives what nobody can see in a list of paths: white space around one, and how its accents are encoded.
+// asOnDisk returns the spelling of a path that exists on disk. It forgives two invisible mistakes: white space around the path, and
+// another Unicode encoding of its accents.
 func asOnDisk(local string) string {
 	trimmed := strings.TrimSpace(local)
 	for _, spelling := range []string{local, trimmed, norm.NFC.String(trimmed), norm.NFD.String(trimmed)} {

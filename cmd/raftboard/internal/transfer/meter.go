@@ -33,7 +33,7 @@ func (m *meter) expect(size uint64) {
 	}
 }
 
-// options returns the options for one transfer call, whose files expect has already counted.
+// options returns the options for one transfer call, whose files the caller has already counted with m.expect.
 func (m *meter) options() client.TransferOptions {
 	counted := map[string]int64{}
 	return client.TransferOptions{OnProgress: func(name string, done, _ int64) {

@@ -69,14 +69,15 @@ func (u *Uploader) asError(refused *boardpb.Result) error {
 }
 
 // CheckRoom refuses the queued files if the board would take only some of them. A single file needs no check, because
-// the node refuses it in time. Content that is already stored takes no room, but nobody may ask which that is. So if
+// the node refuses it in time. Content that is already stored takes no room, but a client cannot ask which content is stored. So if
 // the files might fit for that reason, as when a broken post is repeated, CheckRoom only warns.
 func (u *Uploader) CheckRoom(ctx context.Context) error {
 	if u.files < 2 || u.Patience > 0 {
 		return nil
 	}
 	stats, _, err := u.board.Stats(ctx, client.ReadOptions{})
-	if err != nil && !errors.Is(err, client.ErrForbidden) { // a token for some keys learns only the limit
+	// a token that is limited to some keys may not read the stats, so only the limit counts
+	if err != nil && !errors.Is(err, client.ErrForbidden) {
 		return cli.Refused(err)
 	}
 	limit := attachfile.BoardLimit(u.settings)
@@ -94,8 +95,8 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// contentExceeds tells whether the queued files exceed a limit, if equal ones count once. It reads only those that have
-// the size of another.
+// contentExceeds tells whether the queued files exceed a limit, if equal ones count once. It hashes only the files that have the same
+// size as another file.
 func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
 	ofSize, seen, total := map[uint64]int{}, map[string]bool{}, uint64(u.total)
 	for _, one := range u.queue {
@@ -143,7 +144,8 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 			group.SetLimit(1)
 		}
 		for n, one := range u.queue {
-			if u.refused.Swap(false) { // later files would take the room that it waits for
+			// An earlier file waits for room. Let it finish first, or later files would take that room.
+			if u.refused.Swap(false) {
 				_, _ = Await(u.queue[:n])
 			}
 			if one.err = context.Cause(healthy); one.err != nil {

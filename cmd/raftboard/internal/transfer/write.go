@@ -44,7 +44,8 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	if err := u.CheckSizes(w.Files, w.Kept...); err != nil {
 		return nil, err
 	}
-	if w.Patience > 0 && u.contentExceeds(ctx, attachfile.BoardLimit(u.settings)) { // it would wait in vain
+	// The files exceed the board's whole limit, so waiting for room would be in vain.
+	if w.Patience > 0 && u.contentExceeds(ctx, attachfile.BoardLimit(u.settings)) {
 		return nil, u.asError(attachfile.CheckTotal(u.settings, uint64(u.total)))
 	}
 	if err := checkKey(ctx, b, w.Key); err != nil {
@@ -74,7 +75,7 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	return stored, err
 }
 
-// renew keeps the lease, because an upload may take longer than it lasts. It says when to call it again.
+// renew keeps the lease, because an upload may take longer than it lasts. It returns the time until the next renewal.
 func (w Write) renew(ctx context.Context, remote *cli.Remote) (time.Duration, error) {
 	const longest = cli.ShortestLoop / 6
 	if w.Lease == nil {
@@ -87,7 +88,9 @@ func (w Write) renew(ctx context.Context, remote *cli.Remote) (time.Duration, er
 // checkKey refuses a key that is malformed or out of the caller's reach.
 func checkKey(ctx context.Context, b *client.Board, key string) error {
 	_, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key}, client.ReadOptions{})
-	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrBadRequest) { // an older node lacks this read, and the upload explains that
+	// A new key is not found, which is fine. A bad request comes from an older node that lacks this read, and the upload will explain
+	// that.
+	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrBadRequest) {
 		return nil
 	}
 	return err

@@ -63,7 +63,8 @@ func (b *Backup) KeepPiped(noDisk func(cause error)) {
 	b.piped = &spool.Spool{Memory: pipedMemory, NoDisk: noDisk}
 }
 
-// Read gives parse the plain bytes, from their beginning. damaged words the errors of parse and of unpacking.
+// Read gives parse the plain bytes, from their beginning. An error from parse or from decompression goes through damaged, which rewords
+// it.
 func (b *Backup) Read(parse func(io.Reader) error, damaged func(error) error) error {
 	in := bufio.NewReader(stoppable{b.ctx, b.fromStart()})
 	if err := b.refuseOtherMethod(in); err != nil {
@@ -97,7 +98,8 @@ func (b *Backup) Close() {
 	}
 }
 
-// refuseOtherMethod names a packed file, which its parser would call damaged.
+// refuseOtherMethod refuses a file that is compressed with another method than zstd, and names the method. The parser would only call
+// the file damaged.
 func (b *Backup) refuseOtherMethod(in *bufio.Reader) error {
 	head, _ := in.Peek(8) // the next read meets an error again
 	for _, method := range []struct{ magic, name, unpack string }{

@@ -43,7 +43,9 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	if err = cmp.Or(err, CheckText(Label(name), string(data))); err != nil {
 		return err
 	}
-	if _, at, _ := board.CheckJSON(data); bytes.HasPrefix(data[at:], []byte("/")) { // YAML takes such a comment for a name
+	// The text stops being JSON at a slash, which probably begins a comment. That is refused here, because YAML would take the comment
+	// for a name.
+	if _, at, _ := board.CheckJSON(data); bytes.HasPrefix(data[at:], []byte("/")) {
 		if err := Explain(name, data); err != nil {
 			return err
 		}

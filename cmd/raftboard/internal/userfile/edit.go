@@ -53,7 +53,8 @@ func readToEdit(path string) (target string, mode fs.FileMode, data []byte, err 
 	if !isRegular(target) {
 		return "", 0, nil, errors.New("it is not a regular file")
 	}
-	f, err := os.OpenFile(target, os.O_RDWR, 0) // a rename would replace even a file that is read-only
+	// Opening for writing checks the permission. The later rename would replace even a read-only file.
+	f, err := os.OpenFile(target, os.O_RDWR, 0)
 	if err != nil {
 		return "", 0, nil, err
 	}

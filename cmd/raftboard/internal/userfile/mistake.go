@@ -15,7 +15,7 @@ import (
 )
 
 // Mistake names the common slip that makes text stop being JSON at an offset, with its line and its
-// remedy. If it knows none, what is empty.
+// remedy. If it recognizes no slip, it returns "" for what.
 func Mistake(text string, at int) (what, fix string, line int) {
 	before, rest := strings.TrimRight(text[:at], " \t\r\n"), text[at:]
 	starts := func(pattern string) bool { return regexp.MustCompile(`^(?:` + pattern + `)`).MatchString(rest) }
@@ -29,6 +29,7 @@ func Mistake(text string, at int) (what, fix string, line int) {
 		fix += hint.Local.Choose("", "; PowerShell 5.1 does that with [IO.File]::WriteAllText(PATH, TEXT), and not with > or Out-File")
 	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
 		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
+	// The text is prose and not broken JSON, so it has no slip to name.
 	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):
 	case Invisible(rest) != "":
 		what, fix = Invisible(rest), "delete it, or type a plain space in its place"
@@ -90,6 +91,7 @@ func (v Value) Check(data []byte) error {
 	what, hint, line := Mistake(text, at)
 	detail := fmt.Sprintf("%s at byte %d (line %d)", why, at, line)
 	switch {
+	// The pattern matches JSON whose double quotes a shell has removed, such as {file:x} or [a,b].
 	case v.Argument && regexp.MustCompile(`^[\[\s]*\{\s*[\pL\d_$@][^"':]*:[^"]*$|^\[\pL[^"\s]*\]$`).MatchString(text) && what == "":
 		hint = QuotesHint
 	case strings.TrimSpace(text) == "":

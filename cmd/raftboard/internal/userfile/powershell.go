@@ -16,7 +16,7 @@ const (
 // DoubtStdin makes the Reader warn of the changes that Windows PowerShell 5.1 makes to a pipe. They cannot be undone.
 func (r *Reader) DoubtStdin(warn func(text string)) { r.warnOfPipe = warn }
 
-// A letterWatch sees whether a text may have been forced into ASCII.
+// A letterWatch notices whether a piped text may have lost its non-ASCII characters, which PowerShell 5.1 replaces by "?".
 type letterWatch struct{ hasQuestionMark, hasOtherLetters bool }
 
 func (w *letterWatch) Write(piece []byte) (int, error) {

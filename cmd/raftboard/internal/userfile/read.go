@@ -96,7 +96,8 @@ func (r *Reader) openStdin() (io.ReadCloser, error) {
 	return out, nil
 }
 
-// Interrupted tells whether the context ended before standard input did. A parser takes that for a damaged input.
+// Interrupted tells whether the context ended before standard input did. A parser cannot tell that from a damaged input, so its caller
+// asks here.
 func (r *Reader) Interrupted() bool { return r != nil && r.ctx.Err() != nil && r.waiting.Load() }
 
 // Bytes reads an input of up to MaxBytes, byte for byte.
@@ -128,7 +129,7 @@ func (r *Reader) read(name string, decode func(io.Reader) io.Reader) ([]byte, er
 	return data, nil
 }
 
-// Decoded skips a byte order mark, and converts the UTF-16 or UTF-32 that one announces to UTF-8.
+// Decoded skips a byte order mark, and converts the UTF-16 or UTF-32 that the mark announces to UTF-8.
 // Windows editors and PowerShell's > write such files.
 func Decoded(in io.Reader) io.Reader {
 	buffered := bufio.NewReader(in)
@@ -156,8 +157,8 @@ func MarkedEncoding(text string) encoding.Encoding {
 	return nil
 }
 
-// CheckText refuses what a board does not take as text. The message calls it what, and does not
-// repeat it, because it may be a secret.
+// CheckText refuses what a board does not take as text. The parameter what names the text in the message. The message does not quote the
+// text, which may be a secret.
 func CheckText(what, text string) error {
 	for at, c := range text {
 		if c == 0 || c == utf8.RuneError && !strings.HasPrefix(text[at:], "\ufffd") {

@@ -68,7 +68,7 @@ func Absent(path, ifTaken string) error {
 	switch _, err := os.Lstat(path); {
 	case path == "":
 		return exitcode.Usagef(nameHint, "the file name is empty")
-	case err == nil && !isRegular(path): // ifTaken speaks of what a file holds
+	case err == nil && !isRegular(path): // the hint ifTaken is about a file's content, so it does not fit here
 		return exitcode.Usagef("name a new file; to write to a pipe, give - and use standard output", "%s exists already, and is not a regular file", path)
 	case err == nil:
 		return exitcode.Usagef(nameHint+ifTaken, "%s exists already", path)

@@ -44,6 +44,7 @@ func Typed() []string {
 
 func (s shell) arguments(line string) ([]string, error) {
 	words := s.split(line[len(usualWord(line).typed):])
+	// Windows users ask for help with "/?". It counts as --help if it ends a line of one or two words.
 	if last := len(words) - 1; last >= 0 && last < 2 && words[last].typed == "/?" {
 		words[last].value = "--help"
 	}
@@ -62,7 +63,7 @@ var (
 	wellQuoted     = lazyregexp.New(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
 	escapedEnd     = lazyregexp.New(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
 	needlessQuotes = lazyregexp.New(`^(?:--[\w-]+=)?"([^\s\v\x{85}\pZ"]+)"$`) // PowerShell quotes for any space of Unicode
-	// A hint writes a word so if cmd would run a part of its usual form.
+	// Our own hints write a word as $("...") if cmd would run a part of the usually quoted word as a command.
 	powerShellExpression = lazyregexp.New(`^(--[\w-]+=)?\$\("`)
 )
 
@@ -83,6 +84,7 @@ func fromCmd(words []word) ([]string, error) {
 			return nil, endsInBackslash(i + 1)
 		case powerShellExpression.MatchString(w.typed):
 			return nil, exitcode.Usagef("run this line in PowerShell", "argument %d is written for PowerShell, and not for cmd", i+1)
+		// The word goes to a program after "--" that understands single quotes, so they may stay.
 		case isForProgram && slices.ContainsFunc(args[dash+1:i], readsSingleQuotes.MatchString):
 		case quotedPattern.MatchString(w.typed): // the manual, the dashboard and the libraries write patterns so
 			args[i] = strings.ReplaceAll(w.value, "'", "")
@@ -103,7 +105,8 @@ func fromPowerShell(words []word) ([]string, error) {
 		return nil, exitcode.Usagef(`put that argument in quotes, as in "{}" or "claims/{id}"`, "PowerShell took the braces of an argument for a script block")
 	}
 	takesText := slices.Contains(args, "--text")
-	// Users of Start-Process often quote paths, or every word. So quotes count only where they may belong to a value.
+	// Users of Start-Process often quote paths, or every word. So needless quotes are an error only where they may be part of a value:
+	// with --text, or around valid JSON.
 	quotesEveryWord := len(words) > 0 && needlessQuotes.MatchString(words[0].typed)
 	for i, w := range words {
 		inside := needlessQuotes.FindStringSubmatch(w.typed)
@@ -111,6 +114,7 @@ func fromPowerShell(words []word) ([]string, error) {
 		changesValue := mayBeValue && !quotesEveryWord
 		hasTripledQuotes := strings.Contains(w.typed, `"""`) && json.Valid([]byte(w.value)) // a common escape in 5.1
 		switch {
+		// These words have arrived as the user meant them.
 		case w.isJSON && !changesValue, hasTripledQuotes:
 		case escapedEnd.MatchString(w.typed):
 			return nil, endsInBackslash(i + 1)

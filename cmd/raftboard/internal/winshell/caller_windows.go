@@ -10,8 +10,8 @@ import (
 
 func commandLine() string { return windows.UTF16PtrToString(windows.GetCommandLine()) }
 
-// caller names the program that started this one. It is empty if that has ended or belongs to another user,
-// and then it is no shell that waits for this command.
+// caller names the program that started this one. It returns "" if that program has ended or belongs to another user. Such a parent
+// cannot be a shell that waits for this command.
 func caller() shell {
 	parent, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, uint32(os.Getppid()))
 	if err != nil {

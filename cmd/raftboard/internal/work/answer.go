@@ -47,6 +47,7 @@ raftboard answer`,
 			if err != nil {
 				return err
 			}
+			// The board adds a message to a stored answer if no job is going to use it.
 			if r.Message != "" {
 				defer a.warnOfUnawaited(r)
 			}

@@ -21,7 +21,8 @@ import (
 )
 
 // This file moves the attachments of a batch: it downloads each item's inputs before the command, and uploads its
-// outputs afterwards. Each item has a subdirectory of its own in the batch's RAFTBOARD_IN and RAFTBOARD_OUT.
+// outputs afterwards. A batch is several items that one run of the user's command handles. Each item has a subdirectory of its own in
+// the batch's RAFTBOARD_IN and RAFTBOARD_OUT.
 
 // subdirOf names an item's subdirectory after its lease. The key would not do, because one key can lie below another.
 func subdirOf(lease *client.Lease) string {
@@ -124,7 +125,7 @@ func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []clie
 		}
 		ctx, stop := withLease(ctx, item.Lease)
 		defer stop()
-		if w.timeLimit > 0 { // the download must know this limit, which is earlier than that of the lease
+		if w.timeLimit > 0 { // the batch's time limit ends before the lease's, and the download must respect it
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithDeadlineCause(ctx, began.Add(w.timeLimit), fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
 			defer cancel()
@@ -153,7 +154,9 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 	} else if unfit == nil {
 		return
 	}
-	if unfit != nil { // an item that the command has completed itself can no longer fail
+	// The items fail with this error below. It is also printed, because an item that the command has completed itself can no longer
+	// fail.
+	if unfit != nil {
 		w.filesOf(dirs, results[0].Lease).warn("%v", unfit)
 	}
 	var plain, withFiles []*client.ItemResult
@@ -172,12 +175,14 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 	const completionsAtOnce = 32
 	_ = concurrent.Each(len(plain), completionsAtOnce, func(i int) error { return w.completeNow(plain[i]) })
 	moveEach(w.aborted, withFiles, func(ctx context.Context, item *client.ItemResult) error {
+		// The last argument says that the item's error is the command's own fault, which is not assumed once ctx has ended.
 		item.Done, item.Err = w.filesInBatch(dirs, item.Lease).store(ctx, item.Done, item.Err, item.Err != nil && ctx.Err() == nil)
 		return w.completeNow(item)
 	})
 }
 
-// checkStrays refuses files outside the directories of the items. Any of the results may be incomplete without them.
+// checkStrays refuses files outside the directories of the items. Nobody can tell whose files they are, so any item's result may be
+// incomplete.
 func checkStrays(out string, results []client.ItemResult) error {
 	owned := map[string]bool{}
 	for _, item := range results {
