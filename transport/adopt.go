@@ -14,8 +14,8 @@ import (
 const moveBoardsHint = "to move its boards, run `raftboard snapshot save FILE` while it runs as before, " +
 	"and `raftboard snapshot restore FILE --new-cluster` in a cluster on another --data-dir"
 
-// adopt gives an authority to the cluster of `raftboard dev`. It refuses any other cluster that lacks one, because a new
-// authority would lock out the nodes and clients that it already has.
+// adopt creates a certificate authority for a cluster that `raftboard dev` has made. It refuses any other cluster that lacks an
+// authority, because a new one would lock out the nodes and clients that the cluster already has.
 func (s *Server) adopt() error {
 	cfg := &s.cfg
 	switch {
@@ -34,6 +34,7 @@ func (s *Server) adopt() error {
 // holdsDevData tells whether the directory is that of a dev node that is alone and has never run with TLS.
 func (s *Server) holdsDevData() bool {
 	id := s.dir.Identity()
+	// Only a node that has run with TLS has written the file that ReadLocalAccess reads.
 	if _, err := ReadLocalAccess(s.cfg.DataDir); id.NodeName != "dev" || id.ClusterName != "dev" || !errors.Is(err, fs.ErrNotExist) {
 		return false
 	}

@@ -12,8 +12,8 @@ import (
 
 const advertiseHint = "give the name or address by which the other nodes reach this one: --advertise n1.example.net"
 
-// validateAdvertised refuses addresses that other nodes cannot dial. A node without --join may be alone for good, so
-// it may listen on a wildcard; checkJoin then lets nobody join it.
+// validateAdvertised refuses addresses that other nodes cannot dial. A node without --join may stay alone for good, so it may
+// listen on all interfaces without --advertise. Such a node refuses any other that asks to join it (checkJoin in package peer).
 func (c *Config) validateAdvertised() error {
 	for _, a := range []struct{ port, listen, told string }{{"grpc", c.GRPCAddr, c.AdvertiseGRPC}, {"raft", c.RaftAddr, c.AdvertiseRaft}} {
 		hasNoOwnAddress := a.told == "" && wire.Wildcard(a.listen)
@@ -21,7 +21,8 @@ func (c *Config) validateAdvertised() error {
 		case a.told != "" && !dialable(a.told):
 			return &ConfigError{Setting: "advertise", Problem: fmt.Sprintf("other nodes cannot dial %q", a.told),
 				Hint: fmt.Sprintf("%s, or with a port: --advertise-%s HOST:PORT", advertiseHint, a.port)}
-		case hasNoOwnAddress && len(c.Join) > 0 && !c.ManagesCertificates(): // a node that manages them chooses an address itself
+		// A node that manages its own certificates needs no --advertise, because it chooses an address itself.
+		case hasNoOwnAddress && len(c.Join) > 0 && !c.ManagesCertificates():
 			return &ConfigError{Setting: a.port + "-addr", Problem: a.listen + " stands for all interfaces, so it needs --advertise", Hint: advertiseHint}
 		}
 	}
@@ -37,7 +38,8 @@ func dialable(addr string) bool {
 	return notIP == nil || !strings.ContainsAny(host, ":/, ")
 }
 
-// warnOfLocalRaftPort catches a forgotten --raft-addr, with which nodes found a cluster and never elect a leader.
+// warnOfLocalRaftPort warns if --raft-addr seems to have been forgotten. The nodes would then form a cluster over their gRPC
+// ports, but never elect a leader.
 func (c *Config) warnOfLocalRaftPort() {
 	grpcHost, _, _ := net.SplitHostPort(c.GRPCAddr)
 	raftHost, port, _ := net.SplitHostPort(c.RaftAddr)

@@ -52,6 +52,7 @@ func (s *Server) assembleAPI() (err error) {
 	inFlight := limits.NewGate("calls in flight", cfg.Limits.InFlight)
 	sessions := limits.NewGate("session streams", cfg.Limits.Sessions)
 	watchers := limits.NewGate("watchers", cfg.Limits.Watchers)
+	// Several watchers can share one stream. The next two gates count those watchers, and the streams that they share.
 	together := limits.NewGate("watchers that go on together", cfg.Limits.Watchers)
 	shared := limits.NewGate("streams of such watchers", cfg.Limits.Watchers)
 	paces := limits.NewPaces(cfg.Limits.CallsPerSecond)

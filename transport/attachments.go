@@ -8,7 +8,8 @@ import (
 	"raftboard/transport/internal/blob"
 )
 
-// assembleAttachments makes no call to the store, because one that is down must not keep a node from starting.
+// assembleAttachments sets up the service for attached files. It makes no call to their store, because a store that is down must
+// not keep a node from starting.
 func (s *Server) assembleAttachments() error {
 	store, err := s.cfg.attachmentStore()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	maxBackupsKept = 10_000          // every backup reads the header of each
+	maxBackupsKept = 10_000          // each new backup reads the headers of all the kept ones
 	backupStopWait = 2 * time.Second // a backup directory that hangs must not keep the node from stopping
 )
 
@@ -43,7 +43,8 @@ func (b Backups) validate() error {
 	return nil
 }
 
-// prepareBackups returns nil if the node takes no backups. The data directory must be open.
+// prepareBackups creates the backup directory and returns the schedule, or nil if the node takes no backups. The data directory
+// must be open. member says that the node already belongs to a cluster; it then starts even if it cannot write backups.
 func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
 	if c.Backups.Every == 0 {
 		return nil, nil

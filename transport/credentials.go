@@ -3,8 +3,8 @@ package transport
 import "raftboard/transport/internal/auth"
 
 const (
-	// AsHeader is the metadata by which a caller states its name under --auth off, and by which an
-	// operator acts as somebody else. As NAME:ROLE,ROLE it gives up its other roles.
+	// AsHeader is the metadata by which a caller states its name under --auth off, and by which an operator acts as somebody
+	// else. With a value of the form NAME:ROLE,ROLE, the caller keeps only the listed roles.
 	AsHeader = auth.AsHeader
 	// UserHeader is the metadata with the default name of a caller under --auth off. It counts only without AsHeader.
 	UserHeader = auth.UserHeader

@@ -2,8 +2,8 @@ package transport
 
 import "context"
 
-// MayStop returns a channel that closes when it is time to call Stop. That is when asked ends. With
-// Config.KeepMajority, the node then first goes on serving until the cluster can do without its vote.
+// MayStop returns a channel that closes when it is time to call Stop. Normally that is as soon as the context asked ends. With
+// Config.KeepMajority, the node first goes on serving until the cluster can do without its vote.
 func (s *Server) MayStop(asked context.Context) <-chan struct{} {
 	if !s.cfg.KeepMajority {
 		return asked.Done()

@@ -30,8 +30,8 @@ const (
 // ErrClusterUnreachable is wrapped by the error of a Start whose join string found no cluster that could answer.
 var ErrClusterUnreachable = invite.ErrUnreachable
 
-// Enrollment makes a node manage its own certificates, in place of Config.TLS. Once its data directory holds an
-// authority, Init and JoinString change nothing.
+// Enrollment makes a node manage its own certificates, in place of Config.TLS. Once the node's data directory holds a certificate
+// authority ("authority" below), Init and JoinString change nothing.
 type Enrollment struct {
 	Init       bool          // found a cluster with a new certificate authority
 	JoinString string        // join the cluster that made this string
@@ -62,7 +62,7 @@ func (c *Config) validateEnrollment() error {
 		return &ConfigError{"cert-ttl", "it and --cert-host are for a node that issues its own certificate", "leave them out, or found the cluster with --init"}
 	case e.CertTTL != 0 && e.CertTTL < MinCertTTL:
 		return &ConfigError{"cert-ttl", fmt.Sprintf("%v leaves too little time to renew", e.CertTTL), "give 1m or more"}
-	case !e.Init && e.JoinString == "":
+	case !e.Init && e.JoinString == "": // the cases below apply only to --init and to a join string
 	case e.Init && (e.JoinString != "" || len(c.Join) > 0):
 		return &ConfigError{flag, "it founds a new cluster, and --join names an existing one", "give --init on the first node only; also look at RAFTBOARD_INIT and RAFTBOARD_JOIN"}
 	case c.TLS != (certs.Paths{}):
@@ -111,7 +111,7 @@ func (s *Server) enroll(ctx context.Context) error {
 	}
 	var in invite.Invitation
 	if cfg.Enrollment.JoinString != "" {
-		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has read it
+		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has already checked that it parses
 	}
 
 	id, _, _ := SplitToken(in.Token)
@@ -119,9 +119,9 @@ func (s *Server) enroll(ctx context.Context) error {
 	switch {
 	case wantsToJoin && (id != record.Credential || !store.HasAuthority()): // the string is new, or its first use was cut short
 		record, err = s.askToJoin(ctx, in, id)
-	case id != "" && id != record.Credential:
+	case id != "" && id != record.Credential: // a member got another string than the one it joined with
 		err = s.checkSameCluster(in)
-	case member || store.HasAuthority():
+	case member || store.HasAuthority(): // the node is enrolled already
 	case cfg.Enrollment.Init:
 		record = enroll.Record{Founder: true}
 		err = store.Found(record)
@@ -134,6 +134,7 @@ func (s *Server) enroll(ctx context.Context) error {
 	if cfg.needsOwnAddress() {
 		s.advertiseOwnAddress(ctx, record)
 	}
+	// A node that is no member yet either founds the cluster alone, or asks the members that it learned of when it was admitted.
 	if cfg.Join = slices.Concat(cfg.Join, in.Endpoints); !member && record.Founder {
 		cfg.BootstrapExpect = 1
 	} else if !member {
@@ -142,7 +143,8 @@ func (s *Server) enroll(ctx context.Context) error {
 	return s.issueCertificate()
 }
 
-// needsAdoption tells that the data of a member has never had an authority, or that its adoption was cut short.
+// needsAdoption tells whether a member's data directory has to go through adopt, which gives it an authority. That is so if the
+// directory has never had one, or if an earlier call of adopt was cut short.
 func (s *Server) needsAdoption(store enroll.Store) bool {
 	return !store.Enrolled() || !store.HasAuthority() && s.holdsDevData()
 }
@@ -154,7 +156,8 @@ func (c *Config) needsOwnAddress() bool {
 	return grpcNeedsOne || raftNeedsOne
 }
 
-// orOwnAddress returns what to advertise for a port. Port 0 stands for the one that it listens on.
+// orOwnAddress returns the address to advertise for a port. That is told, unless told is empty and the port listens on all
+// interfaces. Then it is the host own with port 0, which stands for the port that the node really listens on.
 func orOwnAddress(told, listen, own string) string {
 	if told == "" && wire.Wildcard(listen) {
 		return net.JoinHostPort(own, "0")
@@ -237,11 +240,13 @@ func (s *Server) issueCertificate() error {
 	}
 	s.renewer = &enroll.Renewer{Store: store, Name: s.dir.Identity().NodeName, Hosts: enroll.CertificateHosts(hosts, allInterfaces),
 		TTL: cmp.Or(cfg.Enrollment.CertTTL, DefaultCertTTL), Logger: cfg.Logger.Named("tls")}
-	_, failed := s.renewer.Renew() // the certificate that is there may still do
+	// A failed renewal is not fatal yet, because the certificate on disk may still be valid.
+	_, failed := s.renewer.Renew()
 	cfg.TLS = store.Paths()
 	files, err := certs.OpenNode(cfg.TLS)
 	if err != nil {
-		// This is no usage error, so a service manager tries again: the clock may be set in a moment.
+		// This is deliberately no ConfigError, so that a service manager starts the node again. The cause may be a wrong clock
+		// that is about to be set.
 		return fmt.Errorf("this node has no usable certificate: %w; check the clock and the free space, "+
 			"and if tls/ca.crt or tls/ca.key is damaged, copy both from another node", cmp.Or(failed, err))
 	}

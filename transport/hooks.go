@@ -14,11 +14,11 @@ import (
 // call goes anywhere else, so every node needs the same ones. A nil hook costs nothing.
 //
 // A hook must return when its context ends, which is after one second. It may be called concurrently, and must not change its
-// argument. It gets each step of a work batch as if that were a command of its own.
+// argument. A work batch bundles several commands of a worker, called its steps; a hook gets each step as a command of its own.
 type Hooks struct {
-	// BeforeWrite is asked about every command that stores or deletes what its author says, before the command is proposed. It
-	// returns "" to allow the command, or else the reason for its author. An error or a late answer rejects the command too. A
-	// txn that edits a part of a file is always rejected, because the hook could not see the result.
+	// BeforeWrite is asked about every command that stores or deletes an author's content, before the command is proposed. It
+	// returns "" to allow the command, or else the reason for rejecting it, which the author is shown. An error or a late answer
+	// rejects the command too. A txn that edits a part of a file is always rejected, because the hook could not see the result.
 	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
 	// AfterRead is told of everything that shows a caller what the board holds, except an operator's export. It cannot refuse
 	// anything.
@@ -32,10 +32,10 @@ type Hooks struct {
 type Exchange struct {
 	Board     string
 	Actor     *boardpb.Actor
-	Loop      string
+	Loop      string // the caller's session on the board
 	CallID    string
-	Operation string        // as the protocol names it: set, file_append; get, watch
-	Message   proto.Message // the operation; or the answer, exactly as it is sent
+	Operation string        // as the protocol names it, such as set, file_append, get or watch
+	Message   proto.Message // for a write, the operation; for a read, the answer exactly as it is sent
 	Texts     []Text
 }
 

@@ -8,9 +8,9 @@ import (
 	"raftboard/transport/internal/wire"
 )
 
-// httpURL is where clients find the HTTP port, or "" if there is none. It has the host as it was configured,
-// because a certificate may have that name and not its address. It has no host if the gRPC port is on the same one:
-// the client then keeps the name by which it reached that port.
+// httpURL returns the URL of the HTTP port, or "" if there is no such port. The URL has the host as it was configured, because a
+// certificate may hold that name but not the address behind it. The URL has no host if the gRPC port is on the same host: the
+// client then uses the name by which it reached the gRPC port.
 func (s *Server) httpURL() string {
 	if s.httpListener == nil {
 		return ""
@@ -27,7 +27,8 @@ func (s *Server) httpURL() string {
 	return at.String()
 }
 
-// advertisedURL is httpURL for clients that have not reached this node yet, so it always has a host. It is "" if none is known.
+// advertisedURL is like httpURL, but for clients that have not reached this node yet, so the URL must have a host. It returns ""
+// if no host is known.
 func (s *Server) advertisedURL(advertisedGRPC string) string {
 	at, err := url.Parse(s.httpURL())
 	if err != nil || at.Port() == "" {

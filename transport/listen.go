@@ -46,9 +46,11 @@ func (s *Server) openPort(flag, addr string) (net.Listener, error) {
 	listener, err := s.cfg.Network.Listen(addr)
 	host, port, _ := net.SplitHostPort(addr)
 	if err == nil && !wire.Loopback(host) {
-		// Validate took this name for a network address, so authentication is on or waived. The admin port has none.
+		// The host does not look like loopback, but may have resolved to it. Validate took it for a network address, so
+		// authentication is on, or the operator has waived it. That makes it safe to listen on all interfaces instead. The admin
+		// port is the exception, because it has no authentication.
 		switch bound, _, _ := net.SplitHostPort(listener.Addr().String()); {
-		case !wire.Loopback(bound):
+		case !wire.Loopback(bound): // other machines can reach the port, as intended
 		case flag != "admin-addr" && (bound == debianHostIP || isMachineName(host)):
 			s.cfg.Logger.Info("listening on all interfaces, because this machine resolves its own name to loopback", flag, addr, "resolved", bound)
 			if err = listener.Close(); err == nil {
@@ -77,8 +79,8 @@ func isMachineName(host string) bool {
 	return strings.EqualFold(host, own) && !strings.EqualFold(host, "localhost")
 }
 
-// retryListener outlasts passing errors of accept, such as ENOBUFS, at which gRPC and net/http would stop serving for
-// good. If the socket itself is gone, it fails the node, which would otherwise call itself ready behind a dead port.
+// retryListener retries Accept after temporary errors, such as ENOBUFS, at which gRPC and net/http would stop serving for good.
+// If the socket itself is gone, it stops the node, which would otherwise call itself ready behind a dead port.
 type retryListener struct {
 	net.Listener
 	server  *Server

@@ -16,14 +16,16 @@ import (
 
 const accessFile = "access.json"
 
-// LocalAccess lets a command on a node's machine call that node with the node's own certificate, which is an operator's.
+// LocalAccess lets a command on a node's machine call that node. The command uses the node's own certificate, which has the
+// rights of an operator.
 type LocalAccess struct {
 	Endpoint   string
 	ServerName string
 	TLS        certs.Paths
 }
 
-// accessRecord is the file. It holds no secret. Relative paths start at the data directory, which may be mounted anywhere.
+// accessRecord is the content of accessFile. It holds no secret. Relative paths start at the data directory, which may be mounted
+// anywhere.
 type accessRecord struct {
 	Endpoint   string `json:"endpoint"`
 	ServerName string `json:"server_name"`
@@ -57,6 +59,8 @@ func (s *Server) writeLocalAccess() error {
 	if _, port, _ := net.SplitHostPort(r.Endpoint); wire.Wildcard(r.Endpoint) {
 		r.Endpoint = net.JoinHostPort("127.0.0.1", port)
 	}
+	// A node that issues its own certificate keeps the files in its data directory, so their paths are relative. Without a
+	// renewer, the files are the operator's and may lie anywhere.
 	paths := enroll.Store(".").Paths()
 	if s.renewer == nil {
 		paths = s.cfg.TLS
@@ -67,6 +71,7 @@ func (s *Server) writeLocalAccess() error {
 			}
 			*file = whole
 		}
+		// Choose a server name that the operator's certificate holds. Names returns nil if it holds the given one.
 		if host, _, _ := net.SplitHostPort(s.member.Self.GrpcAddr); s.wire.Files.Names(host) == nil {
 			r.ServerName = host
 		} else if s.wire.Files.Names(r.ServerName) != nil {

@@ -8,8 +8,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// capacityOf returns the function by which a leader learns the memory and the volume of a member. It returns nil if this node
-// does not know its own memory.
+// capacityOf returns the function by which a leader learns how much memory and disk space a member has. It returns nil if this
+// node does not know its own memory.
 func (s *Server) capacityOf() func(ctx context.Context, id string) (*boardpb.Node, error) {
 	if s.cfg.Memory == 0 {
 		return nil
@@ -19,7 +19,9 @@ func (s *Server) capacityOf() func(ctx context.Context, id string) (*boardpb.Nod
 		if err != nil {
 			return nil, err
 		}
-		if state.Term == 0 { // it would pass for a member without a volume, which switches the disk budget off
+		// A node reports no term and no disk space until its data is open. The leader must not record that, because a member
+		// without disk space switches the disk budget off.
+		if state.Term == 0 {
 			return nil, errors.New("the node is still opening its data")
 		}
 		return &boardpb.Node{MemoryBytes: state.MemoryBytes, VolumeBytes: state.VolumeBytes, VolumeCopies: state.VolumeCopies}, nil

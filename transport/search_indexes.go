@@ -8,8 +8,8 @@ import (
 	"raftboard/transport/internal/query"
 )
 
-// indexMargin is how much free space the search indexes leave above what a node requires for writes. So a volume that fills up
-// costs the indexes first, and the writes only later.
+// indexMargin is how much disk space the search indexes leave free, on top of what a node requires for writes. So when a volume
+// fills up, the node gives up its indexes before it has to refuse writes.
 const indexMargin = 64 << 20
 
 // newIndexes may run before the node is open, since nothing is searched until then.

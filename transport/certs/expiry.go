@@ -6,12 +6,15 @@ import (
 	"time"
 )
 
-// AuthorityExpires is when the first issuer above the certificate in use expires, or zero without one.
-// Other tools than ours issue certificates that outlive their authority, and those stop working with it.
+// AuthorityExpires returns the earliest expiry among the issuers above the certificate in use, or the zero time if there is no
+// issuer. Other tools than ours can issue a certificate that outlives its authority, and it stops working when the authority
+// expires.
 func (f *Files) AuthorityExpires() (end time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	chain, _ := parse(f.read[0]) // Reload accepted these, so they fail only if they are absent
+	// f.read holds the texts of the certificate chain [0] and of the bundle of trusted authorities [2]. Reload has accepted them,
+	// so parse fails only if one is absent.
+	chain, _ := parse(f.read[0])
 	bundle, _ := parse(f.read[2])
 	for i, cert := range chain {
 		for _, root := range bundle {
@@ -20,7 +23,8 @@ func (f *Files) AuthorityExpires() (end time.Time) {
 			}
 			issuers := append([]*x509.Certificate{root}, chain[1:i+1]...)
 			first := slices.MinFunc(issuers, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-			if first.NotAfter.After(end) { // any one path to the bundle is enough
+			// One valid path to a trusted authority is enough, so the path that lasts longest counts.
+			if first.NotAfter.After(end) {
 				end = first.NotAfter
 			}
 		}

@@ -5,11 +5,14 @@ import (
 	"encoding/pem"
 )
 
-// Issuer is the authority of the bundle that vouches for the certificate in use, or nil without one.
+// Issuer returns the trusted authority that vouches for the certificate in use, or nil if none does. If several do, it returns
+// the one that expires last.
 func (f *Files) Issuer() *x509.Certificate {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	chain, _ := parse(f.read[0]) // Reload accepted these, so they fail only if they are absent
+	// f.read holds the texts of the certificate chain [0] and of the bundle of trusted authorities [2]. Reload has accepted them,
+	// so parse fails only if one is absent.
+	chain, _ := parse(f.read[0])
 	bundle, _ := parse(f.read[2])
 	var issuer *x509.Certificate
 	for _, cert := range chain {

@@ -2,5 +2,5 @@ package certs
 
 import "crypto/x509"
 
-// Parse is Read for PEM text that is already in memory.
+// Parse returns the certificates in a PEM text. Read does the same for a file.
 func Parse(text []byte) ([]*x509.Certificate, error) { return parse(text) }

@@ -6,10 +6,12 @@ import (
 	"raftboard/internal/network/samecluster"
 )
 
-// forOwnCluster shows no certificate to a caller that demands another cluster, which ends the handshake.
+// forOwnCluster makes config turn away callers that ask for another cluster; a caller can name a cluster in its TLS hello. Such a
+// caller gets no certificate, which ends the handshake.
 func forOwnCluster(config *tls.Config) *tls.Config {
 	certificate := config.GetCertificate
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		// Only a connection that is wrapped in a samecluster.Conn makes this check.
 		if conn, checks := hello.Conn.(*opening).Conn.(*samecluster.Conn); checks && !conn.Admits(hello) {
 			return nil, nil
 		}

@@ -16,7 +16,8 @@ import (
 const (
 	repeatAfter = time.Minute
 	maxLines    = 256 // distinct lines that are remembered; more of them may repeat early
-	// outageAfter is how long a member must have been silent. A call that began before its return may fail after it.
+	// outageAfter is how long a member must have been silent before a failed call counts as an outage. Without this margin, a
+	// call that began while the member was down and failed after it came back would start a new outage.
 	outageAfter = time.Second
 )
 
@@ -65,7 +66,8 @@ func (l *Logger) filter(level hclog.Level, msg string, args []any) {
 			level = hclog.Debug
 		}
 	case "peer has newer term, stopping replication":
-		level = hclog.Info // a handover may end this way
+		// This is no fault: a handover of the leadership may end this way.
+		level = hclog.Info
 	case "Election timeout reached, restarting election", "pre-vote campaign failed, waiting for election timeout":
 		level = hclog.Debug // "entering candidate state" follows
 	case "entering follower state", "entering leader state":
@@ -94,6 +96,7 @@ func (l *Logger) repeats(msg string, args []any) bool {
 	return false
 }
 
+// failed notes that a call to a member has failed. It logs the start of the outage, and then a reminder once a minute.
 func (l *Logger) failed(id string, err error) {
 	l.mu.Lock()
 	o, known := l.silent[id]
@@ -138,7 +141,7 @@ func (l *Logger) Silent(id string) bool {
 	return silent
 }
 
-// peerAndError finds them among the fields of a line. A member's Raft address is its id.
+// peerAndError finds the member's id and the error among the fields of a log line. A member's Raft address is its id.
 func peerAndError(args []any) (peer string, err error) {
 	for _, arg := range args {
 		switch v := arg.(type) {

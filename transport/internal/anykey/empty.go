@@ -22,8 +22,9 @@ func EmptyBoard(b *state.Board, ns *boardpb.Namespace) (*state.Board, *boardpb.R
 	return s.Publish(nil).Board(b.Name()), nil
 }
 
-// NeverMatched keeps those undeclared patterns of a watch that deserve a warning: no first write would
-// declare them, or they are the bare name of a segment that has keys below it.
+// NeverMatched takes the patterns of a watch that match no declared namespace, and returns those that deserve a warning. Either
+// no first write would declare a namespace for the pattern, or the pattern is a bare name such as "jobs" while the board's keys
+// lie below that name, such as "jobs/a".
 func NeverMatched(schema *state.Schema, undeclared []string) (never []string) {
 	for _, pattern := range undeclared {
 		if PatternFor(schema, pattern) == "" || PatternFor(schema, pattern+"/**") == "" {

@@ -11,16 +11,18 @@ import (
 
 // Missing holds the namespaces that a command needs and its board lacks.
 type Missing struct {
-	// Written have the mode that the command implies, and stay if the board accepts it.
+	// Written lists the namespaces that the command writes to. Each has the mode that the command implies, and stays declared if
+	// the board accepts the command.
 	Written []*boardpb.Namespace
-	// Mentioned are only looked at, as by a guard. That implies no mode, so they go again after the command.
+	// Mentioned lists the namespaces that the command only looks at, as the guard of a txn does. That implies no mode, so they
+	// are removed again after the command.
 	Mentioned []*boardpb.Namespace
 
 	schema     *state.Schema
 	bareQueues []string // keys such as "jobs" that the command uses as a queue; see addQueue
 }
 
-// MissingFor looks at a command, which need not be valid. The board may be nil.
+// MissingFor returns the namespaces that c needs and b lacks. The command need not be valid, and the board may be nil.
 func MissingFor(b *state.Board, c *boardpb.Command) Missing {
 	if b == nil {
 		return Missing{}
@@ -52,12 +54,16 @@ func (m *Missing) All() []*boardpb.Namespace { return slices.Concat(m.Written, m
 func (m *Missing) Kept(r *boardpb.Result) []*boardpb.Namespace {
 	accepted := r.Code == boardpb.Code_CODE_UNSPECIFIED && r.Outcome != boardpb.Outcome_OUTCOME_CONFLICT
 	switch {
-	case r.Replayed, r.FailedOp != nil && accepted: // the second is a txn that met a held or finished item
+	// A replayed answer means that this try wrote nothing. Neither did an accepted command with a FailedOp: that is a txn which
+	// met a held or finished item.
+	case r.Replayed, r.FailedOp != nil && accepted:
 		return nil
-	case accepted, r.Code == boardpb.Code_CODE_UNAVAILABLE: // it may have been applied, or else it will be sent again
+	// A command with the code unavailable may have been applied, or else it will be sent again.
+	case accepted, r.Code == boardpb.Code_CODE_UNAVAILABLE:
 		return m.Written
 	case r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && slices.Contains(m.bareQueues, r.Key):
-		// With the queue in the schema, the hint need not tell anybody to declare it.
+		// The board refused a bare name such as "jobs" (see addQueue). Keep jobs/** declared, so that the hint of the refusal
+		// need not tell the caller to declare it.
 		return slices.DeleteFunc(slices.Clone(m.Written), func(ns *boardpb.Namespace) bool { return ns.Pattern != r.Key+"/**" })
 	}
 	return nil
@@ -79,7 +85,8 @@ func (m *Missing) addWrite(w write) {
 	}
 }
 
-// addClaim leaves out the name of a queue, because its caller wants an item and would get a lock.
+// addClaim adds the namespace of a claimed key, unless that key is the name of a queue. The caller then wants an item of the
+// queue, and would get a lock on the name instead.
 func (m *Missing) addClaim(key string) {
 	if !NamesQueue(m.schema, key) {
 		m.add(&m.Written, key, boardpb.Mode_MODE_LEASED)
@@ -119,7 +126,8 @@ func (m *Missing) addTrigger(t *boardpb.TriggerAdd) {
 	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, boardpb.TriggerEvent_TRIGGER_EVENT_STALLED:
 		m.addQueue(t.On)
 	default:
-		// A trigger on findings would never fire for findings/a, so the board must refuse it.
+		// A trigger on the key "findings" would never fire for "findings/a". If such keys below it are declared, leave the key
+		// undeclared, so that the board refuses the trigger.
 		if hasKeysBelow := m.schema.Find(t.On+"/x") != nil; !hasKeysBelow {
 			m.mention(t.On)
 		}

@@ -18,7 +18,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Check names the files that the store has lost, and copies those that only another cluster's prefix has.
+// Check reports the files that the store has lost. Each cluster keeps its files under its own prefix in the store. If a file
+// exists only under another cluster's prefix, as after a restore, Check copies it to this cluster's prefix.
 func (s *Service) Check(ctx context.Context, actor *boardpb.Actor, request *wirepb.CheckAttachmentsRequest, send func(*wirepb.CheckAttachmentsResponse) error) *boardpb.Result {
 	if !slices.Contains(actor.Roles, boardpb.Role_ROLE_OPERATOR) {
 		r := refusal.New(boardpb.Code_CODE_FORBIDDEN, "a check of attachments takes the role operator", "use an operator's login")
@@ -89,7 +90,8 @@ func (s *Service) prepareCheck(ctx context.Context, actor *boardpb.Actor, reques
 		return nil, nil, refuse(refused)
 	}
 	if _, err = s.findMarker(ctx, view); errors.Is(err, errWrongStore) && request.AcceptStore {
-		// If another node still sees the files, only this one has lost its mount.
+		// The store lacks the cluster's files, and the operator wants to accept it anyway. Refuse that if the nodes turn out to
+		// use different stores, because then only this node may have lost its mount.
 		if err = s.askAndCompare(ctx); !errors.Is(err, errNotShared) {
 			s.Logger.Warn("an operator has accepted a store that lacks the cluster's files", "store", s.Store.Location, "by", actor.Principal)
 			err = s.putMarker(ctx)
@@ -113,6 +115,8 @@ func distinctFiles(view *state.View, boards []string) (files []*boardpb.Attachme
 	return files
 }
 
+// checkOwnCopy checks the copy of a file under this cluster's prefix. With everyByte it reads the whole file, and otherwise it
+// checks only that the parts exist.
 func (s *Service) checkOwnCopy(ctx context.Context, file *boardpb.Attachment, everyByte bool) error {
 	at := placeOf(s.node().View().StoredFile(file.Sha256))
 	if at.owner != s.clusterID() {
@@ -148,10 +152,11 @@ func (s *Service) findParts(ctx context.Context, at place, parts []part) error {
 	return nil
 }
 
-// copyHere gives the cluster a copy of its own, from whatever the store has of a content.
+// copyHere stores a file under this cluster's prefix. It reads the bytes from any copy that the store has.
 func (s *Service) copyHere(ctx context.Context, file *boardpb.Attachment) error {
+	// Try one byte first. An upload begins with a commit, which would be wasted on each file that is missing.
 	if err := s.readAnyCopy(ctx, file, 0, min(file.Size, 1), func([]byte) error { return nil }); err != nil {
-		return err // without a commit for each missing file
+		return err
 	}
 	view, err := s.freshView(ctx)
 	if err != nil {
@@ -171,6 +176,7 @@ func (s *Service) copyHere(ctx context.Context, file *boardpb.Attachment) error 
 	u := s.newUpload("", board.SystemActor().Principal, file.Size)
 	err = u.run(ctx, view, &wirepb.UploadStart{Name: file.Name, Size: file.Size}, r)
 	_ = r.Close()
+	// A refusal from the reader means only that the upload stopped taking bytes. Any other error of the reader is the real cause.
 	if unread := reading(); unread != nil && refusalIn(unread) == nil {
 		return unread
 	}

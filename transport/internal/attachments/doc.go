@@ -7,11 +7,12 @@
 //	CLUSTER/files/SHA256/UPLOAD             the manifest of a file: its parts, with a checksum for each block
 //	CLUSTER/nodes/NODE                      a random text, by which the other nodes see that they share the store
 //	CLUSTER/store                           a marker, which tells a lost file from a wrong or unmounted store
-//	CLUSTER/history                         how far the leader has come, which gives a copy of the cluster away
+//	CLUSTER/history                         the leader's term and board time, which reveal a second cluster with this id
 //
-// No part is ever written twice, so a node that wakes up late cannot change a file. The log records an upload before
-// its first byte is stored, and discards it before its first byte is deleted. So nothing is deleted by age or by a listing
+// No part is ever written twice, so a node that wakes up late cannot change a file. The Raft log records an upload before its
+// first byte is stored, and marks it as discarded before its first byte is deleted. So nothing is deleted by age or by a listing
 // of the whole store.
 //
-// The bytes of a repeated piece of an upload stay until the file goes, and count against no limit of the board.
+// If a caller sends a piece of an upload twice, the surplus bytes stay until the file is deleted. They count against no limit of
+// the board.
 package attachments

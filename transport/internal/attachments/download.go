@@ -15,7 +15,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Download sends a file of a version that the caller may read.
+// Download sends a file that is attached to a version of a key, if the caller may read that version.
 func (s *Service) Download(ctx context.Context, actor *boardpb.Actor, request *wirepb.DownloadRequest, send func(*wirepb.DownloadResponse) error) *boardpb.Result {
 	if where := board.UnknownIn(request); where != "" {
 		return refusal.NewerCaller(where)
@@ -33,7 +33,9 @@ func (s *Service) Download(ctx context.Context, actor *boardpb.Actor, request *w
 		if request.Length > 0 {
 			to = from + min(request.Length, to-from)
 		}
-		if errors.Is(s.own.last(), blob.ErrSilent) { // a worker should not wait out the store's silence for every item
+		// s.own is the cached test of this node's store. If the store hung last time, test it again and fail quickly, so that a
+		// worker does not wait for the store's full timeout on every item.
+		if errors.Is(s.own.last(), blob.ErrSilent) {
 			if err := s.own.result(ctx); errors.Is(err, blob.ErrSilent) {
 				return err
 			}
@@ -55,7 +57,8 @@ func (s *Service) Download(ctx context.Context, actor *boardpb.Actor, request *w
 	})
 }
 
-// lookUp makes an ordinary read, so that scopes and hooks apply.
+// lookUp finds the record of the requested file. It uses an ordinary read of the board, so that the scope of the caller's
+// credential and the operator's hooks apply.
 func (s *Service) lookUp(ctx context.Context, actor *boardpb.Actor, request *wirepb.DownloadRequest) (ref string, _ *boardpb.Attachment, _ error) {
 	answer := s.Board.Read(ctx, actor, &wirepb.ReadRequest{Board: request.Board, Incarnation: request.Incarnation,
 		Query: &wirepb.ReadRequest_Attachments{Attachments: &wirepb.AttachmentsQuery{Ref: request.Ref}}})
@@ -97,7 +100,9 @@ func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, fro
 		}
 	}
 	copies, err := s.findCopies(ctx, file.Sha256)
-	if err != nil && recorded == nil && len(copies) == 0 { // otherwise a prefix that this node may not read would hide the loss
+	// Report a failed search only if there is no other evidence. If the recorded copy is lost, an error from a prefix that this
+	// node may not read would hide that loss.
+	if err != nil && recorded == nil && len(copies) == 0 {
 		return err
 	}
 	for _, at := range copies {
@@ -105,6 +110,7 @@ func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, fro
 			return lost
 		}
 	}
+	// Before calling the file lost, make sure that this is the right store, and that it is mounted.
 	if _, err := s.findMarker(ctx, view); err != nil {
 		return err
 	}
@@ -140,7 +146,7 @@ func (s *Service) read(ctx context.Context, at place, file *boardpb.Attachment, 
 		for end := min(to, start+p.Size); from < end; {
 			before := from
 			err := s.readPart(ctx, at, p, from-start, end-start, func(data []byte) error { from += uint64(len(data)); return each(data) })
-			// A store hangs up on a slow reader, so a read that got somewhere is opened again.
+			// A store hangs up on a slow reader. So if the connection broke after some progress, the loop opens the part again.
 			if err != nil && (from == before || !isBrokenRead(err)) {
 				return err
 			}

@@ -26,9 +26,9 @@ import (
 const (
 	goodFor      = 5 * time.Second        // a test that has passed is not repeated so soon
 	statusWait   = 300 * time.Millisecond // after this, a status shows the last result of a test
-	failureShown = 10 * time.Minute       // the status mentions a failed upload so long, unless one succeeds
-	leastOutage  = 10 * time.Second       // a single failed upload counts as a problem so long
-	rewriteEvery = 5 * time.Minute        // a bucket charges for each write, and may keep every version
+	failureShown = 10 * time.Minute       // how long the status mentions a failed upload, unless another succeeds
+	leastOutage  = 10 * time.Second       // how long a single failed upload counts as an outage
+	rewriteEvery = 5 * time.Minute        // writes are rare: a bucket charges for each, and may keep every version
 	proofMargin  = 5 * time.Second        // for the time that a proof takes to reach the node that asked for it
 	markerText   = "This directory holds the attachments of a raftboard cluster.\n"
 )
@@ -38,11 +38,11 @@ var (
 	errNotShared  = errors.New("the nodes do not share a store for attachments")
 )
 
-// health is what a node knows of its store. It is tested only when somebody asks.
+// health is what a node knows of its store. The store is tested only when somebody asks; that test is called the probe.
 type health struct {
 	own, shared cachedTest // whether this node can use the store, and whether the others share it
 	marking     cachedTest // writes the marker
-	identity    string     // as last logged; only the probe uses it
+	identity    string     // as whom the node signs in to a bucket, as last logged; only the probe uses it
 	runID       string
 	started     time.Time
 	proved      atomic.Pointer[proof] // nil unless the last probe has written or found one
@@ -51,17 +51,18 @@ type health struct {
 	failure     atomic.Pointer[uploadFailure]
 }
 
-// proof is what a probe writes. It differs each time, because a copy of the store has the earlier ones.
+// proof is what a probe writes. Its text differs each time, because an old text would also be found in a copy of the store.
 type proof struct {
 	text string // the id of the process and its uptime in a fixed width, so that a later one sorts higher
 	at   time.Time
 }
 
-// uploadFailure is kept because a store that refuses files may still take the few bytes of a probe.
+// uploadFailure remembers a failed upload. The probe is not enough, because a store that refuses files may still take its few
+// bytes.
 type uploadFailure struct {
 	err       error
-	since, at time.Time // of the first and the last in a row
-	bytes     uint64    // the cluster's total at that time; if it changes, another node has stored a file or made room
+	since, at time.Time // the times of the first and the last of consecutive failures
+	bytes     uint64    // all stored bytes at the last failure; a change shows that a node has stored a file or made room
 }
 
 // isOutage tells whether the store still counts as down. The longer uploads have been failing, the longer that lasts, because
@@ -148,7 +149,8 @@ func (c *cachedTest) awaitBriefly() {
 func (s *Service) markerName() string         { return path.Join(s.clusterID(), "store") }
 func (s *Service) proofName(id string) string { return path.Join(s.clusterID(), "nodes", id) }
 
-// findMarker returns an error if the marker is missing although the cluster has stored files.
+// findMarker tells whether the store has this cluster's marker. A missing marker is an error if the cluster has stored files,
+// because this must then be the wrong store.
 func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool, _ error) {
 	if _, err := s.Store.Get(ctx, s.markerName()); !errors.Is(err, blob.ErrMissing) {
 		return err == nil, err
@@ -232,8 +234,9 @@ func (s *Service) askAndCompare(ctx context.Context) error {
 	return s.compare(ctx, uptime, s.AskStates(ctx, memberIDs(s.node().View())))
 }
 
-// compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown another.
-// The uptime is this node's from before it asked the others, or 0 to count no new proof.
+// compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown that it uses another.
+// uptime is how long this node had been running before it asked the others. Only a proof that is younger counts, so with 0 no
+// further node counts as having proved it.
 func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState) error {
 	for _, n := range nodes {
 		store := n.Attachments
@@ -247,6 +250,7 @@ func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wi
 		if err != nil && !errors.Is(err, blob.ErrMissing) {
 			return err
 		}
+		// The node reports its proof as "RUNID.UPTIME AGE". The store must hold that proof, or a later one of the same process.
 		text, ageText, _ := strings.Cut(store.Proof, " ")
 		if runID, _, _ := strings.Cut(text, "."); !strings.HasPrefix(string(found), runID) || string(found) < text {
 			s.sharers.Delete(n.Id)
@@ -386,6 +390,7 @@ func (s *Service) State() *wirepb.AttachmentStoreState {
 	if p := s.proved.Load(); p != nil {
 		shown.Proof = p.text + " " + time.Since(p.at).String()
 	}
+	// Of the errors from comparing the nodes' stores, only the finding that they differ counts as a problem.
 	apart := s.shared.last()
 	if !errors.Is(apart, errNotShared) {
 		apart = nil

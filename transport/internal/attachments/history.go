@@ -15,9 +15,10 @@ import (
 )
 
 // A cluster that runs on a copy of a data directory has the id of the original, so each would delete files that the other still
-// needs. To detect that, the leader keeps a historyMark in the store, which names its leadership and its board time. A leader
-// that finds a mark from outside its own past objects: it writes a mark with Forked set, which stops the deletions of both
-// clusters.
+// needs. To detect that, the leader keeps a historyMark in the store, which holds its leadership (term and node) and its board
+// time. If a leader finds a mark that its own cluster cannot have written, it raises an objection: it writes a mark with Forked
+// set, which stops the deletions of both clusters. This mark is not the marker of findMarker, which only shows that the store is
+// the right one.
 
 const (
 	readMarkEvery = 10 * time.Second
@@ -51,7 +52,8 @@ func markOf(view *state.View) historyMark {
 	return mark
 }
 
-// isPastOf tells whether a state had the mark's leadership, and reached the mark's time before the next one began.
+// isPastOf tells whether the cluster of this view can have written the mark: it had the mark's leadership, and reached the mark's
+// board time before the next leadership began.
 func (m historyMark) isPastOf(view *state.View) bool {
 	if m.Forked {
 		return false
@@ -63,7 +65,8 @@ func (m historyMark) isPastOf(view *state.View) bool {
 		}
 		ended = l.TMs
 	}
-	return len(all) >= state.MaxLeaderships && m.Lead.Term <= all[0].Term && m.TMs <= ended // too old to be remembered
+	// The cluster remembers only its latest leaderships. Accept a mark that is older than all of them.
+	return len(all) >= state.MaxLeaderships && m.Lead.Term <= all[0].Term && m.TMs <= ended
 }
 
 // history is what a leader knows of the mark. Apart from forked, only the loop that deletes files uses it.
@@ -109,7 +112,7 @@ func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bo
 	h, own := &s.history, markOf(view)
 	found, err := s.getMark(ctx)
 	switch {
-	case errors.Is(err, blob.ErrMissing):
+	case errors.Is(err, blob.ErrMissing): // no mark yet; write one below only if the store is this cluster's
 		if marked, err := s.findMarker(ctx, view); !marked {
 			return false, err
 		}
@@ -118,10 +121,12 @@ func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bo
 	case !found.isPastOf(view):
 		h.waitUntil = time.Now().Add(objectionWait)
 		return true, s.object(ctx, found)
+	// This node has just become the leader, and has found the mark of an earlier one.
 	case found.Lead != own.Lead && h.lead != own.Lead:
 		h.waitUntil = time.Now().Add(objectionWait)
 	}
 	h.forked.Store(false)
+	// Write the mark at once for a new leadership, and only now and then if just the board time has advanced.
 	if found.Lead != own.Lead || found != own && time.Since(h.writtenAt) >= rewriteEvery {
 		// A failure must not stop the deletions, because only they make room in a full store. The probe reports it.
 		if s.putMark(ctx, own) == nil {
@@ -133,7 +138,8 @@ func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bo
 	return true, nil
 }
 
-// object stops the deletions of every cluster with this id, unless the mark is only newer than what this node knew.
+// object raises an objection, which stops the deletions of every cluster with this id. It first checks the mark against a fresh
+// view, because the mark may only have been newer than this node's state.
 func (s *Service) object(ctx context.Context, found historyMark) error {
 	view, err := s.freshView(ctx)
 	if err != nil || found.isPastOf(view) {

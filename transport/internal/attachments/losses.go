@@ -10,7 +10,8 @@ import (
 	"raftboard/transport/internal/blob"
 )
 
-const recheckRestRatio = 10 // a recheck may read a whole file, so it rests so many times as long
+// recheckRestRatio makes the pause after a recheck this many times as long as the recheck took, because it may read a whole file.
+const recheckRestRatio = 10
 
 // losses are the files that this node has found missing or damaged since its start. A repair may go through another
 // node, or straight to the store, so each status makes this node look again.
@@ -37,13 +38,16 @@ func (l *losses) exist() bool {
 	return false
 }
 
-// recheckLosses forgets the files that are sound again or that no board has, up to the first that is still lost.
+// recheckLosses forgets the lost files that are sound again, or that no board refers to any more. It stops at the first file that
+// is still lost.
 func (s *Service) recheckLosses(ctx context.Context) error {
 	began := time.Now()
 	if began.Before(s.losses.restUntil) {
 		return nil
 	}
 	defer func() { s.losses.restUntil = time.Now().Add(recheckRestRatio * time.Since(began)) }()
+	// users lists the boards that refer to each file. It is incomplete during a fork or a restore, and then any file may be in
+	// use.
 	users, complete := s.node().View().FileUsers()
 	for sum, value := range s.losses.files.Range {
 		if l := value.(*loss); !complete || len(users[l.file.Sha256]) > 0 {
@@ -67,7 +71,8 @@ func (s *Service) recheck(ctx context.Context, l *loss) error {
 	})
 }
 
-// lossWarning names no file, because a credential for other keys may read the status too.
+// lossWarning returns the status's warning about lost files, or "". It names no file, because the status is also read by callers
+// who may not see that file's key.
 func (s *Service) lossWarning() string {
 	if s.losses.exist() {
 		s.losses.recheck.expire()

@@ -24,7 +24,7 @@ const (
 	blockBytes = 256 << 10 // a node checks a block before it sends any of it; stored manifests depend on this size
 
 	checkpointPrefix = "checkpoint-"
-	callsAtOnce      = 8 // to the store, in a check or a sweep
+	callsAtOnce      = 8 // concurrent calls to the store, when many objects are checked or deleted
 )
 
 var errDamaged = errors.New("it does not match its checksum")
@@ -34,7 +34,7 @@ func isLost(err error) bool {
 	return errors.Is(err, blob.ErrMissing) || errors.Is(err, blob.ErrShort) || errors.Is(err, errDamaged)
 }
 
-// place is where the bytes of one upload are.
+// place is where the bytes of one upload are: under the id of the cluster that owns them, and the id of the upload.
 type place struct{ owner, upload string }
 
 func placeOf(f *boardpb.StoredFile) place { return place{f.GetOwner(), f.GetUpload()} }
@@ -42,9 +42,10 @@ func placeOf(f *boardpb.StoredFile) place { return place{f.GetOwner(), f.GetUplo
 func (p place) part(name string) string    { return path.Join(p.owner, "parts", p.upload, name) }
 func (p place) manifest(sum string) string { return path.Join(p.owner, "files", sum, p.upload) }
 
+// A manifest lists the parts of a file. A checkpoint is the manifest of an unfinished upload.
 type manifest struct {
 	Parts []part `json:"parts"`
-	// Of a checkpoint.
+	// Only a checkpoint has these: the state of the file's hash so far, and the id of the checkpoint before it.
 	HashState []byte `json:"hash_state,omitempty"`
 	Previous  string `json:"previous,omitempty"`
 }
@@ -55,7 +56,8 @@ type part struct {
 	Blocks []uint32 `json:"crc32c"`
 }
 
-// sealedManifest is the stored form. Its checksum covers the object's name too, so that one cannot pass for another.
+// sealedManifest is the stored form of a manifest. Its checksum covers the object's name too, so that the manifest of one file
+// cannot pass for that of another.
 type sealedManifest struct {
 	Manifest json.RawMessage `json:"manifest"`
 	Checksum string          `json:"checksum"`

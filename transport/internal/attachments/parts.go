@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	partsAtOnce     = 3                // that wait for the store to confirm them, while the next one arrives
+	partsAtOnce     = 3                // how many parts may await the store's confirmation while the next arrives
 	checkpointBytes = 64 << 20         // an upload that moves to another node repeats at most this, or about a second of work
 	longPause       = 10 * time.Second // a store may drop the request of a caller who sends nothing for so long
 	// An upload may have minParts parts, and one more for each smallPieceBytes of its size. That bounds its manifest.
 	minParts, smallPieceBytes = 1000, 64 << 10
 )
 
-// writeParts stores the next length bytes, and returns when they are durable. Unless they end the file, a checkpoint covers
-// them. It receives the next part while the store confirms the earlier ones, and it handles those confirmations in order.
+// writeParts stores the next length bytes, and returns when they are durable. Unless they end the file, it also writes a
+// checkpoint, from which a later stream can continue the upload. It receives the next part while the store confirms the earlier
+// ones, and it handles those confirmations in order.
 func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(1 + partsAtOnce)
@@ -36,6 +37,8 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 			if err != nil {
 				return err
 			}
+			// Each part's goroutine waits until the previous part has closed its channel (before), and then closes its own
+			// (done).
 			m, end, before, done := manifest{Parts: u.parts}, u.received, earlier, make(chan struct{})
 			hashState := u.hash.State()
 			earlier = done
@@ -62,6 +65,7 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 		return nil
 	})
 	err := group.Wait()
+	// The caller paused for long, so the store may have dropped the request. Report a broken transfer instead of a faulty store.
 	if err != nil && u.paused && !errors.Is(err, blob.ErrFull) {
 		return brokeOff(err)
 	}
@@ -73,6 +77,7 @@ func (u *upload) writePart(ctx context.Context, body io.Reader, buffer []byte, s
 	p := part{Name: fmt.Sprintf("%013d-%.16s", u.received, randomID()), Size: size, Blocks: make([]uint32, (size+blockBytes-1)/blockBytes)}
 	w := u.s.Store.Create(ctx, u.at.part(p.Name), int64(size))
 	for at := uint64(0); at < size; {
+		// Check the free disk space every four blocks.
 		if at%(4*blockBytes) == 0 {
 			if err := u.s.spareTheLog(0); err != nil {
 				return nil, err
@@ -117,7 +122,8 @@ func (s *Service) checkRoom(ctx context.Context, size uint64) error {
 	return s.Store.CheckRoom(ctx, size)
 }
 
-// spareTheLog keeps files from filling the disk of the Raft log, which would stop the node.
+// spareTheLog returns blob.ErrFull if size more bytes would leave too little room on the disk of the Raft log. A full disk would
+// stop the node.
 func (s *Service) spareTheLog(size uint64) error {
 	if !s.Store.IsDirectory() {
 		return nil

@@ -17,8 +17,9 @@ import (
 
 const removalWait = 3 * time.Second // a store that hangs must not keep a broken node in the cluster
 
-// BeforeRemoval describes the folder of a node that may hold files which the other nodes lack, or returns "". It also
-// returns a refusal if that node answers, and a board needs one of those files.
+// BeforeRemoval checks whether a node that is to be removed may hold attached files which the other nodes lack. If so, it returns
+// a description of that node's folder, and otherwise "". It also returns a refusal if the node answers, and a board needs one of
+// those files.
 func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder string, refused *boardpb.Result) {
 	if s.node() == nil {
 		return "", nil
@@ -38,13 +39,16 @@ func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder st
 	ctx, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
 	switch store, othersHave := leaving.Attachments, slices.ContainsFunc(others, mayHaveFiles); {
+	// The node does not answer, and this node's store lacks some needed files or cannot be listed.
 	case store == nil && (s.dropPresent(ctx, view, needed) != nil || len(needed) > 0):
 		return "its store (by default the folder attachments in its data directory)", nil
+	// The node has no files that matter, or they are in a bucket, which outlives it.
 	case !mayHaveFiles(leaving), strings.HasPrefix(store.Location, "s3://"):
 		return "", nil
 	case store.Configured && othersHave && s.sharesStoreWith(ctx, uptime, nodes, leaving):
 		return "", nil
-	case leaving.Id == s.Member.Self.Id && othersHave: // another node carries the removal out, and looks into its own store
+	// This node is the one that leaves. Another node will carry out the removal, and check its own store for the files then.
+	case leaving.Id == s.Member.Self.Id && othersHave:
 		return "the folder " + store.Location, nil
 	}
 	folder = "the folder " + leaving.Attachments.Location
@@ -75,7 +79,7 @@ func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nod
 	return proved || n.Id == s.Member.Self.Id || n.Attachments.Problem == "down"
 }
 
-// mayHaveFiles is false for a node that does not answer, or whose probe has found a store without the cluster's files.
+// mayHaveFiles is false for a node that does not answer, or that has found its store to lack the cluster's files.
 func mayHaveFiles(n *wirepb.NodeState) bool {
 	store := n.Attachments
 	if store == nil {

@@ -76,7 +76,8 @@ func (s *Service) clusterID() string {
 
 func (s *Service) node() *node.Node { return s.Member.Node.Load() }
 
-// refusedError is an error that has its answer already. Every other error of a transfer is the store's.
+// refusedError is an error that carries the refusal to send to the caller. Every other error of a transfer counts as a fault of
+// the store.
 type refusedError struct{ result *boardpb.Result }
 
 func (r refusedError) Error() string { return r.result.Message }
@@ -115,9 +116,9 @@ func (s *Service) propose(ctx context.Context, c *boardpb.Command) (r *boardpb.R
 	return r, refuse(r)
 }
 
-// serve runs the work of one stream, and sends heartbeats meanwhile. The work sends through the function that it is given. That
-// takes a function which builds the message only when the stream is free, so that a heartbeat never overtakes it with newer
-// progress. The work is cancelled when the node stops or the caller's credential ends.
+// serve runs the work of one stream, and sends heartbeats meanwhile. The work gets its own send function, which takes a builder
+// of a message instead of a message. The builder runs only when the stream is free, so the caller never gets older progress after
+// a heartbeat with newer progress. The work is cancelled when the node stops or the caller's credential ends.
 func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send func(*M) error, heartbeat func() *M,
 	work func(ctx context.Context, send func(func() *M) error) error) *boardpb.Result {
 	if s.node() == nil {
@@ -164,9 +165,10 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 	case refusalIn(err) != nil:
 		return refusalIn(err)
 	default:
-		s.RenewProof(0) // the store may refuse only writes
+		// The store has failed, so have it tested again (s.own). That test must write, because the store may refuse only writes.
+		s.RenewProof(0)
 		if s.own.expire(); errors.Is(err, blob.ErrSilent) {
-			s.own.set(err) // later transfers wait for a probe instead, and only briefly
+			s.own.set(err) // later transfers then wait briefly for that test, instead of hanging too
 		}
 		return s.storeRefusal(err)
 	}

@@ -19,9 +19,9 @@ import (
 // cluster's prefix.
 
 const (
-	sweepPause         = time.Second            // the least between two rounds of a task
-	sweepRestRatio     = 50                     // a sweep reads the record of every file, so it rests so many times as long
-	forcedPause        = 100 * time.Millisecond // the least between sweeps that refused uploads ask for
+	sweepPause         = time.Second            // the shortest pause between two rounds of a task
+	sweepRestRatio     = 50                     // the pause after a sweep, as a multiple of its duration: it reads every file's record
+	forcedPause        = 100 * time.Millisecond // the shortest pause between sweeps that are run to make room for an upload
 	longestForcedPause = 5 * time.Second
 	retryPause         = 10 * time.Second
 	missingPause       = time.Hour // before the leader looks again for restored files that it did not find
@@ -45,6 +45,8 @@ func (s *Service) Run(ctx context.Context) {
 			if files, _ := view.StoredTotals(); files == 0 && !s.history.forked.Load() {
 				return 0, nil
 			}
+			// Even with nothing to delete, the leader must keep checking whether a copy of this cluster uses the store
+			// (history.go).
 			_, err := s.ownsStore(ctx)
 			return readMarkEvery, err
 		})
@@ -56,7 +58,8 @@ func (s *Service) Run(ctx context.Context) {
 		if view.Applied() != applied {
 			applied, seenAt = view.Applied(), time.Now()
 		}
-		// An idle cluster writes no ticks. This estimate only decides when to ask; the state machine has the true time.
+		// The board time of a view stands still while the cluster is idle, so add the time since the last change. This estimate
+		// only decides when to propose a sweep; the state machine has the true time.
 		began, now := time.Now(), view.T()+time.Since(seenAt).Milliseconds()
 		sweeps, due := board.PlanSweep(view, now)
 		rest := sweepRestRatio * time.Since(began)
@@ -68,8 +71,8 @@ func (s *Service) Run(ctx context.Context) {
 	})
 }
 
-// whileLeading calls work while this node leads: after each change of the state, and after the time that work returns, unless
-// that is 0.
+// whileLeading calls work repeatedly while this node leads. The next call comes when the state changes, or when the duration that
+// work returned has passed; 0 means that only a change counts. After an error, the next call comes after retryPause.
 func (s *Service) whileLeading(ctx context.Context, what string, work func(*state.View) (time.Duration, error)) {
 	for n, failing := s.node(), false; concurrent.Sleep(ctx, sweepPause) == nil; {
 		changed, leaderChanged := n.Changed(), n.LeaderChanged()
@@ -102,7 +105,8 @@ func (s *Service) proposeSweeps(ctx context.Context, sweeps ...*boardpb.Attachme
 	return nil
 }
 
-// sweepNow makes the boards' totals exact. Callers that come together share one sweep.
+// sweepNow runs a sweep at once, so that unused files no longer count against the boards' limits. Concurrent callers share one
+// sweep.
 func (s *Service) sweepNow(ctx context.Context) error {
 	s.sweeping.expire()
 	return s.sweeping.result(ctx)
@@ -135,7 +139,8 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 			}
 		}
 		errs := make([]error, len(batch))
-		_ = concurrent.Each(len(batch), callsAtOnce, func(i int) error { // one that cannot be deleted must not keep the others
+		// An upload that cannot be deleted must not keep the others from being deleted, so the errors are collected in errs.
+		_ = concurrent.Each(len(batch), callsAtOnce, func(i int) error {
 			errs[i] = s.removeUpload(ctx, place{batch[i].Owner, batch[i].Id}, batch[i].Sha256)
 			return nil
 		})
@@ -160,6 +165,7 @@ func (s *Service) copyLoop(ctx context.Context) {
 	var lookedAt [2]uint64
 	var again time.Time
 	s.whileLeading(ctx, "copy restored files", func(view *state.View) (time.Duration, error) {
+		// Look for such files in each new term, after each restore, and when it is time to look again for missing ones.
 		if now := [2]uint64{view.Term(), view.Cluster().Restores}; now != lookedAt || !again.IsZero() && !time.Now().Before(again) {
 			missing, err := s.copyRestored(ctx, view)
 			if err != nil {

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	cleanupWait     = 3 * time.Second // after a failed upload; the sweep does what is left
+	cleanupWait     = 3 * time.Second // for cleaning up after a failed upload; the leader's sweep deletes what is left
 	spareBytes      = 1 << 20         // for the checkpoints of an upload
 	listingsPerFile = 16              // how often limitRepeats lists the parts of one file, on average
 )
@@ -39,7 +39,7 @@ type upload struct {
 	hash   *transfer.Hasher
 	sum    string // once all bytes are there
 	parts  []part
-	paused bool         // the caller sent nothing for long, so a failure may not be the store's fault
+	paused bool         // the caller paused for long, so a failure may not be the store's fault
 	report func() error // tells the caller how far it is
 
 	mu         sync.Mutex
@@ -106,7 +106,8 @@ func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirep
 
 func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.UploadStart, body io.Reader) error {
 	err := u.s.prepareWrite(ctx, view)
-	if errors.Is(err, errNotShared) && !u.s.Configured { // otherwise the status would not say why workers stall
+	// Record that the cluster has no shared store. Otherwise the status would not say why workers stall.
+	if errors.Is(err, errNotShared) && !u.s.Configured {
 		u.s.noteFailure(err)
 	}
 	if err == nil && start.Resume != "" {
@@ -145,7 +146,8 @@ func (u *upload) begin(ctx context.Context) error {
 	if r.Code != boardpb.Code_CODE_LIMIT_ATTACHMENTS {
 		return err
 	}
-	// The files of a purge that has just run count until the next sweep.
+	// The board is at its limit. But the files of items that were just purged count until the leader's next sweep discards them,
+	// so sweep now and try once more.
 	if err := u.s.sweepNow(ctx); err != nil {
 		return err
 	}
@@ -190,10 +192,12 @@ func isSameUpload(known *boardpb.Upload, own *boardpb.UploadBegin) bool {
 	return sameOrigin && known.Size == own.Size
 }
 
-// limitRepeats ends an upload that so many more bytes would take past twice its size. The parts of a repeated piece cannot
-// be deleted alone, because a stream on another node may yet put them into the file's manifest.
+// limitRepeats ends an upload if, with length more bytes, its stored parts would take more than twice the file's size. That
+// happens when a caller sends pieces again and again. The parts of a repeated piece cannot be deleted alone, because a stream on
+// another node may yet put them into the file's manifest.
 func (u *upload) limitRepeats(ctx context.Context, length uint64) error {
-	// A listing for each small piece would take quadratic time, and no node sees all pieces, so chance picks some.
+	// Listing the parts for each small piece would take quadratic time. No node sees all pieces and could count them, so the
+	// check runs for a random sample.
 	if rand.Uint64N(u.record.Size/listingsPerFile+1) > max(length, spareBytes) {
 		return nil
 	}
@@ -210,6 +214,7 @@ func (u *upload) limitRepeats(ctx context.Context, length uint64) error {
 	return uploadGone()
 }
 
+// renew tells the state machine that the upload is still in use. sum is the file's hash, or "" while that is not known.
 func (u *upload) renew(ctx context.Context, sum string) error {
 	renewal := proto.CloneOf(u.record)
 	renewal.Renew, renewal.Sha256 = true, sum
@@ -225,14 +230,15 @@ func (u *upload) propose(ctx context.Context, c *boardpb.Command) (*boardpb.Resu
 	return r, err
 }
 
-// renewalLoop keeps the sweep from taking the upload for abandoned. It ignores errors, because finish meets any refusal again.
+// renewalLoop keeps the leader's sweep from discarding the upload as abandoned. It ignores errors, because finish renews the
+// upload too, and reports any refusal then.
 func (u *upload) renewalLoop(ctx context.Context) {
 	for concurrent.Sleep(ctx, 6*time.Second) == nil {
 		_ = u.renew(ctx, "")
 	}
 }
 
-// store takes so many bytes of the body, and makes a file of the upload if they are its last.
+// store writes the next length bytes of the body. If they are the last ones, it turns the upload into a file.
 func (u *upload) store(ctx context.Context, name string, body io.Reader, length uint64) error {
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
@@ -263,7 +269,7 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	if err := s.putManifest(ctx, u.at.manifest(u.sum), manifest{Parts: u.parts}); err != nil {
 		return err
 	}
-	// A mount that went away meanwhile has left the parts in two places.
+	// Check that this is still the same store. If its mount went away during the upload, the parts lie in two places.
 	if _, err := s.Store.Get(ctx, s.markerName()); errors.Is(err, blob.ErrMissing) {
 		return errWrongStore
 	} else if err != nil {
@@ -276,6 +282,7 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	}
 	end := &boardpb.UploadEnd{Id: u.at.upload, Sha256: u.sum, Ticket: randomID()}
 	older := s.node().View().StoredFile(u.sum)
+	// The store has this content already. The new copy replaces the old one if that is another cluster's, or is lost or damaged.
 	if older != nil && older.Upload != u.at.upload {
 		if older.Owner != u.at.owner {
 			end.Replaces = older.Upload
@@ -289,11 +296,13 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	if err != nil {
 		return err
 	}
+	// The answer has another ticket than the proposed one if the cluster had the content already. This upload may then be
+	// surplus.
 	if file.Ticket = r.Attachments[0].Ticket; file.Ticket != end.Ticket {
 		u.removeIfDiscarded(ctx)
 	}
 	if u.checkpoint != "" {
-		_ = s.removeParts(ctx, u.at, checkpointPrefix) // at the latest, they go with the file
+		_ = s.removeParts(ctx, u.at, checkpointPrefix) // if this fails, the checkpoints are deleted with the file
 	}
 	u.change(func() { u.file, u.stored, u.checkpoint = file, file.Size, "" })
 	return nil
@@ -303,6 +312,7 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 func (u *upload) cleanUp(ctx context.Context, cause error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupWait)
 	defer cancel()
+	// Nobody continues an upload that has no checkpoint, or that has no board: that is a copy which the node makes itself.
 	if u.checkpoint == "" || u.record.Board == "" || errors.Is(cause, blob.ErrFull) {
 		u.discard(ctx)
 	}
@@ -314,8 +324,8 @@ func (u *upload) discard(ctx context.Context) {
 	_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: &boardpb.UploadEnd{Id: u.at.upload}}})
 }
 
-// removeIfDiscarded deletes the upload's bytes if the log has discarded it. A sweep may even have forgotten the upload while
-// this node went on writing. It is then recorded and discarded once more.
+// removeIfDiscarded deletes the upload's bytes if the log has discarded it. A sweep may even have removed the upload's record
+// while this node went on writing. In that case, the upload is first recorded and discarded once more.
 func (u *upload) removeIfDiscarded(ctx context.Context) {
 	view, err := u.s.freshView(ctx)
 	if err == nil && view.Upload(u.at.upload) == nil {

@@ -33,7 +33,8 @@ const (
 
 	newsWait = 2 * time.Second // for this node to catch up, when it does not know a credential
 
-	// A client's last try lasts 450 ms. A refusal that misses it turns "nothing was done" into "unknown".
+	// newsWaitInOutage replaces newsWait while the node cannot catch up. It is short, because a client waits only 450 ms on its
+	// last try. If the refusal came later, the client would report an unknown outcome instead of "nothing was done".
 	newsWaitInOutage = 50 * time.Millisecond
 )
 
@@ -144,7 +145,7 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 			if outage := n.Outage(); outage != nil {
 				return nil, refusal.ResultOf(outage)
 			}
-			if why := s.Member.Ready(); why != nil { // such as how far it has caught up
+			if why := s.Member.Ready(); why != nil { // add why the node is not ready, such as how far it has caught up
 				err = fmt.Errorf("%w (%w)", err, why)
 			}
 			return nil, refusal.NotDone("whether the credential holds is not known: "+err.Error(), "repeat it, also at another node")
@@ -159,12 +160,14 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "this is the secret of a join string, which only lets nodes join",
 			"ask an operator for a login string: `raftboard invite NAME`")
 	}
+	// The call no longer counts against the limit on calls with unknown credentials.
 	Known(ctx)
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
 }
 
-// timeForNews is how long to wait for a current state in which to look for an unknown credential. It leaves time for a refusal
-// to reach the caller. The wait is short in an outage, because a stream does not tell how long its first call will wait.
+// timeForNews is how long to wait for a current state in which to look for an unknown credential. It leaves time for a refusal to
+// reach the caller before the deadline. In an outage the wait is short even without a deadline, because a stream's context does
+// not show how long the client will wait for its first call.
 func timeForNews(ctx context.Context, n *node.Node) time.Duration {
 	wait := newsWait
 	if n.Unapplied() > 0 || n.Outage() != nil {
@@ -176,7 +179,8 @@ func timeForNews(ctx context.Context, n *node.Node) time.Duration {
 	return inprocess.LeaderWait(ctx, wait)
 }
 
-// findCaller is the credential of a token, or of a certificate, as a View has it.
+// findCaller looks up the credential of a token in a View, or that of the certificate if token is "". It returns nil if none
+// fits.
 func findCaller(view *state.View, token string, cert *x509.Certificate) *boardpb.Credential {
 	cluster := view.Cluster()
 	if token == "" {
@@ -194,12 +198,13 @@ func findCaller(view *state.View, token string, cert *x509.Certificate) *boardpb
 	return c
 }
 
-// actingAs lets an operator, and nobody else, act as another one.
+// actingAs applies the name that a caller has stated. Only an operator may state another name than its own.
 func actingAs(a *boardpb.Actor, stated string) (*boardpb.Actor, *boardpb.Result) {
 	switch {
 	case stated == "" || stated == a.Principal:
 		return a, nil
-	case planted.Bug("M28"): // the bug: the author comes from the request
+	// Tests can plant this bug, to prove that they would catch it: the author is taken from the request.
+	case planted.Bug("M28"):
 		a.Principal = stated
 		return a, nil
 	case !state.HasRole(a, boardpb.Role_ROLE_OPERATOR):

@@ -35,7 +35,8 @@ func (s *Authenticator) ResolveJoin(ctx context.Context) (*boardpb.Credential, *
 	if token != "" {
 		c = findCaller(view, token, nil)
 	}
-	// Board time stands still while a cluster is down, and a forgotten string must not outlast that.
+	// The expiry is stored in board time, which stands still while the cluster is down. A forgotten join string must expire all
+	// the same, so add its lifetime (ExpiresTMs - TMs) to the wall time of its creation, and compare that with the wall clock.
 	if c.GetAdmitsNodes() && n.Wall().UnixMilli() < c.WallMs+c.ExpiresTMs-c.TMs {
 		return c, nil
 	}
@@ -43,6 +44,8 @@ func (s *Authenticator) ResolveJoin(ctx context.Context) (*boardpb.Credential, *
 	return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, whyNoJoin(view.Cluster(), token, c != nil), newJoinString)
 }
 
+// whyNoJoin words the refusal of a join string. secretFits says that the token matches a credential that is still valid in board
+// time.
 func whyNoJoin(cluster *boardpb.ClusterRecord, token string, secretFits bool) string {
 	id, _, _ := SplitToken(token)
 	at := slices.IndexFunc(cluster.GetCredentials(), func(c *boardpb.Credential) bool { return c.Id == id && c.AdmitsNodes })

@@ -30,8 +30,8 @@ func (s *Authenticator) rolesWithoutAuth(name string) []boardpb.Role {
 	return []boardpb.Role{boardpb.Role_ROLE_WORKER}
 }
 
-// cutRoles takes the roles off a stated name such as "scout:worker,digester". It leaves "role:worker" to be
-// refused as a name, because elsewhere that form means a role.
+// cutRoles removes the roles from a stated name such as "scout:worker,digester" in md, and returns them. It does not split
+// "role:worker", because elsewhere that form means a role. That text is later refused as a malformed name.
 func cutRoles(md metadata.MD) []string {
 	if stated := md.Get(AsHeader); len(stated) == 1 {
 		if name, roles, found := strings.Cut(stated[0], ":"); found && name != "role" {

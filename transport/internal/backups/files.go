@@ -23,7 +23,8 @@ import (
 const (
 	namePrefix = "raftboard-"
 	timeLayout = "20060102T150405Z"
-	// damagedSuffix takes a file out of the schedule, and out of the *.snap and *.snap.zst that people copy and restore.
+	// damagedSuffix is added to the name of a damaged file. The schedule then ignores the file, and it no longer matches the
+	// patterns *.snap and *.snap.zst, by which people copy and restore backups.
 	damagedSuffix = ".damaged"
 )
 
@@ -37,7 +38,8 @@ type file struct {
 
 // owner is the part of a name that tells this node's files from all others.
 func owner(node, clusterID string) string {
-	// The ID of a recovered cluster begins like that of the cluster that it replaces, whose backups must stay.
+	// The ID of a recovered cluster is the old cluster's UUID with a suffix. Hash it, so that its first 8 characters differ and
+	// the old cluster's backups are not removed as this one's.
 	const uuidLength = 36
 	if len(clusterID) != uuidLength {
 		clusterID = fmt.Sprintf("%x", sha256.Sum256([]byte(clusterID)))
@@ -117,7 +119,7 @@ func (s *Schedule) examine(ctx context.Context, name string, parse parser) *boar
 	switch {
 	case err == nil:
 		return header
-	case ctx.Err() != nil:
+	case ctx.Err() != nil: // the read was stopped, which says nothing about the file
 	case errors.As(err, &unreadable), errors.Is(err, fsm.ErrNewer), errors.Is(err, compressed.ErrWindow): // the file may well be whole
 		s.Logger.Warn("a backup cannot be read, so it does not count", "file", path, "error", err)
 	default:
@@ -149,8 +151,8 @@ func (r stoppableReader) Read(b []byte) (int, error) {
 	return r.r.Read(b)
 }
 
-// prune removes the oldest of these files, so that they and one newer, verified backup make no more than Keep. It returns how
-// many of them remain.
+// prune takes the backups before the newest one, sorted newest first. It keeps Keep-1 of them and removes the rest. It returns
+// how many of them remain.
 func (s *Schedule) prune(older []file) (remain int, err error) {
 	remain = len(older)
 	for _, f := range older[min(s.Keep-1, len(older)):] {

@@ -22,10 +22,10 @@ import (
 const (
 	lookEvery     = time.Minute      // how often a waiting schedule looks at the wall clock and at its newest file
 	firstRetry    = 5 * time.Second  // the pause doubles with each failure to write
-	longestRetry  = 5 * time.Minute  // of those pauses
+	longestRetry  = 5 * time.Minute  // the longest of those pauses
 	startGrace    = time.Minute      // a node that has just started may lack a majority for this long without a warning
 	overdueAfter  = 15 * time.Minute // a backup that takes longer is reported, because its disk may hang
-	overduePerGiB = 5 * time.Minute  // on top, for each whole GiB of the state
+	overduePerGiB = 5 * time.Minute  // added to overdueAfter for each whole GiB of the state
 )
 
 // ErrBehind is the error of Source.CatchUp on a node that is still receiving the log. It is no failure of a backup.
@@ -47,7 +47,7 @@ type Schedule struct {
 	Every    time.Duration
 	Keep     int // at least 1
 	Dir      string
-	Compress bool // new files; only then do compressed files count for Keep
+	Compress bool // compress new files; only then do compressed files count towards Keep
 	Logger   hclog.Logger
 
 	BesideData bool // Dir is on the volume of the node's data
@@ -61,8 +61,8 @@ type Schedule struct {
 	oldest    file
 	files     int
 	failure   string
-	busySince time.Time     // zero while it waits
-	patience  time.Duration // from then until it is overdue
+	busySince time.Time     // when the schedule began to use the disk; zero while it waits
+	patience  time.Duration // how long after busySince the work counts as overdue
 }
 
 // State describes the backups for the status. It is nil if there is no schedule.
@@ -118,13 +118,13 @@ func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID stri
 	}
 }
 
-// busy notes that the schedule uses the disk for about so many bytes, until done is called.
+// busy notes that the schedule uses the disk until done is called. The more bytes it handles, the later it counts as overdue.
 func (s *Schedule) busy(bytes uint64) (done func()) {
 	s.update(func() { s.busySince, s.patience = time.Now(), overdueAfter+time.Duration(bytes>>30)*overduePerGiB })
 	return func() { s.update(func() { s.busySince = time.Time{} }) }
 }
 
-// findNewest looks for the newest file that is whole, from which the schedule then counts.
+// findNewest looks for the newest undamaged backup. The next backup is due one interval after that one.
 func (s *Schedule) findNewest(ctx context.Context, src Source) {
 	defer s.busy(src.StateBytes())()
 	_ = os.Remove(s.tempPath()) // a crash left it; the next backup reports it if it stays
@@ -140,7 +140,7 @@ func (s *Schedule) findNewest(ctx context.Context, src Source) {
 			"hint", "check the clock with timedatectl")
 		s.update(func() { s.newest, s.files = file{}, len(files) })
 	default:
-		s.retain(files[0], files[1:]) // a lower retention makes room even if no new backup fits
+		s.retain(files[0], files[1:]) // prune now, so that a lowered Keep makes room even if no new backup fits
 	}
 }
 

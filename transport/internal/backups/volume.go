@@ -6,16 +6,18 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// Beside the kept files there is the one that is being written, and checkRoom asks for about one more.
+// workingCopies is the room that backups need besides the kept files: one file is being written, and checkRoom asks for about as
+// much again.
 const workingCopies = 2
 
-// OnDataVolume returns what a node's backups take now on the volume of its data, and how many copies of a full disk
-// budget they can come to. Both are 0 if the backups lie elsewhere, or if there is no schedule.
+// OnDataVolume returns how many bytes this node's backups take now on the volume of its data. copies is the most that they can
+// take, as a multiple of the disk budget, which limits the size of all boards. Both are 0 if the backups lie elsewhere, or if
+// there is no schedule.
 func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copies uint32) {
 	if s == nil || !s.BesideData {
 		return 0, 0
 	}
-	self := owner(nodeName, clusterID) // Run may not have begun
+	self := owner(nodeName, clusterID) // not s.owner, because Run may not have set it yet
 	entries, _ := os.ReadDir(s.Dir)    // the next backup reports a fault of the directory
 	for _, entry := range entries {
 		if _, isOwn := s.parseName(entry.Name(), self); !isOwn && entry.Name() != tempName(self) {
@@ -26,5 +28,6 @@ func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copie
 		}
 	}
 	copies = uint32(s.Keep + workingCopies)
-	return bytes, copies + copies/4 // results may go a quarter beyond the budget
+	// Add a quarter, because the boards still accept results of work until they are a quarter beyond the budget.
+	return bytes, copies + copies/4
 }

@@ -21,7 +21,7 @@ const syncEveryBytes = 4 << 20
 // hopedRatio is how well text usually compresses. If a backup turns out larger, steadyWriter stops it when the room runs out.
 const hopedRatio = 4
 
-// errNoRoom marks a failure whose text has its own next step.
+// errNoRoom marks a failure whose text already tells the operator what to do, so that Run adds no advice.
 var errNoRoom = errors.New("there is no room for it") // constant: a sentinel
 
 // write stores the node's state. The file gets its name only after it has been synced and read back.
@@ -71,7 +71,8 @@ func (s *Schedule) checkRoom(src Source, bytes uint64) error {
 	if err != nil {
 		return fmt.Errorf("the free space of %s cannot be measured: %w", s.Dir, err)
 	}
-	// The quarter is a margin for the growth of the log, and Raft may be writing a snapshot of its own.
+	// Besides the new bytes, leave what the node requires, a quarter more for the growth of the log, and the size of the state,
+	// because Raft may be writing a snapshot of its own.
 	required := src.RequiredSpace()
 	if needed := bytes + required + required/4 + src.StateBytes(); free < needed {
 		return fmt.Errorf("%w: %s are free in %s, and it takes %s to leave the node room for writes; "+

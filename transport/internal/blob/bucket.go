@@ -87,8 +87,9 @@ func httpTransport(secure bool) (*http.Transport, error) {
 	return transport, nil
 }
 
-// put makes one plain request. The library's multipart uploads take much memory, and some stores reject its trailing
-// checksums. So a stream, whose MD5 is known only at its end, is compared with what the store says it has received.
+// put stores an object with one plain request. It avoids the library's multipart uploads, which take much memory, and its
+// trailing checksums, which some stores reject. The MD5 of a stream is known only at its end, so put compares it afterwards with
+// the ETag that the store returns.
 func (b *bucket) put(ctx context.Context, name string, size int64, data io.Reader) error {
 	hash := md5.New()
 	var info minio.UploadInfo
@@ -135,7 +136,7 @@ func (b *bucket) readBack(ctx context.Context, name string, sent []byte) error {
 		_, err = io.Copy(hash, body)
 		err = errors.Join(err, body.Close())
 	}
-	if err != nil { // not wrapped, because ErrMissing would blame a file instead of the store
+	if err != nil { // the error is not wrapped, because ErrMissing would blame a file instead of the store
 		return errors.New("a new object cannot be read back: " + err.Error())
 	}
 	if !bytes.Equal(hash.Sum(nil), sent) {

@@ -14,14 +14,14 @@ import (
 
 const (
 	heldBytes   = 1 << 20     // the most of an object that is buffered to compute its checksum first
-	demandLasts = time.Minute // a passing failure looks like a demand for checksums, so the node tries without one again
+	demandLasts = time.Minute // how long a demand for checksums is believed; it may have been only a temporary failure
 )
 
 // checksumDemand is what the node has learned of whether a bucket wants a checksum before the data, as it does under Object Lock.
 // Services word that refusal differently, and some only close the connection, so the node goes by what succeeds.
 type checksumDemand struct {
-	absent atomic.Bool               // the last write without a checksum was accepted
-	seenAt atomic.Pointer[time.Time] // when a write last passed only with one
+	absent atomic.Bool               // there is no demand: the last write without a checksum was accepted
+	seenAt atomic.Pointer[time.Time] // when a write last failed without a checksum and then succeeded with one
 }
 
 func (d *checksumDemand) isRecent() bool {
@@ -29,7 +29,8 @@ func (d *checksumDemand) isRecent() bool {
 	return seenAt != nil && time.Since(*seenAt) < demandLasts
 }
 
-// PartSize tells how many of so many bytes the next call of Create should take. They are fewer if they must wait in memory.
+// PartSize returns how many of the wanted bytes the next call of Create should take. That is fewer than wanted if the bucket may
+// demand a checksum, because the object must then be held in memory.
 func (s *Store) PartSize(wanted uint64) uint64 {
 	if b, is := s.backend.(*bucket); is && !b.checksums.absent.Load() {
 		return min(wanted, heldBytes)
@@ -37,7 +38,8 @@ func (s *Store) PartSize(wanted uint64) uint64 {
 	return wanted
 }
 
-// sendStream passes the data on as it comes if the bucket is known to allow that.
+// sendStream passes the data on as it comes if the bucket is known to need no checksum. Otherwise it holds the data in memory, so
+// that it can send it with a checksum if need be.
 func (b *bucket) sendStream(ctx context.Context, name string, size int64, data io.Reader) (minio.UploadInfo, error) {
 	if b.checksums.absent.Load() {
 		return b.sendWithoutChecksum(ctx, name, size, data)

@@ -16,17 +16,18 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// largeBytes is the size from which a new object leaves the page cache, where it would displace the node's log.
+// largeBytes is the size from which a new object is dropped from the page cache, where it would displace the node's log.
 const largeBytes = 8 << 20
 
 type directory struct {
 	root string
-	seen atomic.Bool
+	seen atomic.Bool // root has existed at some time while this process ran
 }
 
 func (d *directory) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
 
-// checkRoot tells a store that has gone, as with its mount, from one that nothing was written to yet.
+// checkRoot returns an error if the root directory has disappeared, as when its mount is lost. A root that was never there is no
+// error, because nothing may have been written yet.
 func (d *directory) checkRoot() error {
 	_, err := os.Stat(d.root)
 	if err == nil {
@@ -48,7 +49,8 @@ func (d *directory) put(_ context.Context, name string, size int64, data io.Read
 		}
 		return err
 	}}
-	for range 3 { // a removal elsewhere may take the empty directory away again
+	// Try again if the parent directory vanishes before the write begins: a concurrent remove deletes it while it is empty.
+	for range 3 {
 		if err = d.checkRoot(); err != nil {
 			return err
 		}
@@ -108,7 +110,7 @@ func (d *directory) remove(_ context.Context, name string) error {
 	return err
 }
 
-// removeEmptyParent lets a directory go with its last object, as in a bucket.
+// removeEmptyParent removes the directory of an object if it is empty. A bucket has no empty directories either.
 func (d *directory) removeEmptyParent(name string) {
 	if strings.Contains(name, "/") {
 		_ = syscall.Rmdir(filepath.Dir(d.path(name)))

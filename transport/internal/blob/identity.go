@@ -22,18 +22,19 @@ const (
 	anonymousFor = 30 * time.Second // before a node without an identity looks for one again
 )
 
-// identity signs in to a bucket with the first source of keys that is set up. The library's own chain would hide a
-// failure of that source and go on to the next, which is somebody else. The library never calls it concurrently.
+// identity signs in to a bucket with the first source of keys that is set up. The library's own chain of sources would hide a
+// failure of that source and go on to the next, and so sign in as somebody else. The library never calls these methods
+// concurrently.
 type identity struct {
-	settled        *keySource // once it has given keys
+	settled        *keySource // the chosen source; nil until it has given keys
 	anonymousUntil time.Time
-	text           atomic.Value
+	text           atomic.Value // a string that says as whom the node signs in, and why
 }
 
 type keySource struct {
 	credentials.Provider
 	text    string // which identity it is, and why
-	guessed bool   // no setting names it
+	guessed bool   // no setting names this source; it is only the last resort
 }
 
 func (i *identity) IsExpired() bool {
@@ -114,7 +115,7 @@ func profileSettings(profile string) (settings []string, _ error) {
 			return nil, err
 		}
 		file, err := ini.Load(text)
-		if err != nil { // its text would quote a line, which may hold a secret
+		if err != nil { // the error is left out, because it quotes a line that may hold a secret
 			return nil, fmt.Errorf("%s has a line that is neither [PROFILE] nor NAME = VALUE", path)
 		}
 		for _, section := range file.Sections() {
@@ -129,7 +130,7 @@ func profileSettings(profile string) (settings []string, _ error) {
 	return settings, nil
 }
 
-// chooseRole looks at the variables in the order in which the library does.
+// chooseRole picks the IAM role to sign in with. It looks at the environment variables in the same order as the library.
 func chooseRole() *keySource {
 	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}}
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// progress signals that a bucket has taken more bytes of an object. Nil signals nothing.
+// progress signals that a bucket has taken more bytes of an object. A nil channel drops the signals.
 type progress chan struct{}
 
 type progressKey struct{}
 
-// Read is how the library reports what it has sent.
+// Read signals progress. The S3 library reports the bytes that it has sent by passing them to an io.Reader.
 func (p progress) Read(sent []byte) (int, error) {
 	select {
 	case p <- struct{}{}:

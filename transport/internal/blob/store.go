@@ -14,7 +14,7 @@ import (
 
 const (
 	patience = 20 * time.Second // for one call, such as a listing or a block of data
-	maxStuck = 256              // each call that hangs in the kernel, as on a lost mount, keeps a thread
+	maxStuck = 256              // the most calls that may hang; each that hangs in the kernel, as on a lost mount, keeps a thread
 )
 
 var (
@@ -142,7 +142,8 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	return s.do(ctx, func(ctx context.Context) error { return s.backend.remove(ctx, name) })
 }
 
-// CheckRoom returns ErrFull if a directory lacks so many bytes. A bucket does not tell beforehand.
+// CheckRoom returns ErrFull if a directory has less than size bytes free. It returns nil for a bucket, which does not tell its
+// room.
 func (s *Store) CheckRoom(ctx context.Context, size uint64) error {
 	d, is := s.backend.(*directory)
 	if !is {
@@ -174,7 +175,7 @@ func (s *Store) Create(ctx context.Context, name string, size int64) *Writer {
 	return w
 }
 
-// Write adds data. After an error, the store may still be reading it.
+// Write adds data to the object. After an error, the store may still be reading data, so the caller must not change it.
 func (w *Writer) Write(ctx context.Context, data []byte) error {
 	return w.store.do(ctx, func(context.Context) error {
 		_, err := w.pipe.Write(data)
@@ -211,7 +212,7 @@ func (s *Store) Read(ctx context.Context, name string, offset int64) (*Reader, e
 // ErrShort means that an object has fewer bytes than its reader expected. A broken connection is another error.
 var ErrShort = errors.New("the object is too short")
 
-// Fill reads exactly len(into) bytes. After an error, the store may still write there.
+// Fill reads exactly len(into) bytes. After an error, the store may still write to into, so the caller must not reuse it.
 func (r *Reader) Fill(ctx context.Context, into []byte) error {
 	return r.store.do(ctx, func(context.Context) error {
 		for rest := into; len(rest) > 0; {

@@ -12,11 +12,12 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// ChooseAddress returns the IP address that a node advertises when it was told none. It keeps the address of the last start
-// while the machine has it, and otherwise takes the one by which it reaches its old network, the members, or the world.
-// It returns 127.0.0.1 on a machine without a network.
+// ChooseAddress returns the IP address that a node advertises when it was told none. last is the address of its previous start,
+// and stays as long as the machine has it. Otherwise ChooseAddress takes the local address of the first route that exists: to
+// last, to one of the members, or to the internet. It returns 127.0.0.1 on a machine without a network.
 func ChooseAddress(ctx context.Context, last string, members []string) string {
 	if ip, err := netip.ParseAddr(last); err == nil && !ip.IsLoopback() {
+		// The route to an address of this machine starts at that same address. The port does not matter, since nothing is sent.
 		members = append([]string{net.JoinHostPort(last, "9")}, members...)
 	} else {
 		last = ""
@@ -36,7 +37,7 @@ func ChooseAddress(ctx context.Context, last string, members []string) string {
 	return "127.0.0.1"
 }
 
-// sourceFor asks the kernel for a route. Connecting a UDP socket sends nothing.
+// sourceFor returns the local address from which the kernel would reach target. Connecting a UDP socket sends nothing.
 func sourceFor(ctx context.Context, target string) netip.Addr {
 	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "udp", target)
 	if err != nil {

@@ -25,7 +25,7 @@ import (
 const (
 	// Patience is how long a node tries to reach the cluster of its join string.
 	Patience     = time.Minute
-	admitWithin  = 20 * time.Second // a member may have to remove this node's predecessor
+	admitWithin  = 20 * time.Second // a member may first have to remove a dead node that has this node's name
 	pauseBetween = 500 * time.Millisecond
 )
 
@@ -39,8 +39,9 @@ type notAdmittedError struct{ error }
 
 func (notAdmittedError) Is(target error) bool { return target == invite.ErrUnreachable }
 
-// AskToJoin shows a join string to the cluster that it pins. It calls describe with the endpoint that has answered, because
-// only the route to that one tells this machine's address. The error is a *RefusedError, or is invite.ErrUnreachable.
+// AskToJoin presents a join string to its cluster, which the string identifies by a hash of the certificate authority. describe
+// builds the request. It gets the endpoint that has answered, because this machine's own address depends on the route to that
+// endpoint. The error is a *RefusedError, or matches invite.ErrUnreachable.
 func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via string) *wirepb.AdmitRequest, dial invite.Dialer,
 	logger hclog.Logger) (*wirepb.AdmitResponse, error) {
 	all := in.Endpoints
@@ -62,7 +63,8 @@ func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via stri
 			return nil, notAdmittedError{err}
 		}
 		progress.Do(func() { logger.Info("waiting for the cluster of the join string", "why", err.Error()) })
-		// The node that answers first may be cut off from the others, so it sits out the next round.
+		// The node that was just asked may be cut off from the others, so leave it out of the next round, unless it is the only
+		// one.
 		if in.Endpoints = slices.DeleteFunc(slices.Clone(all), func(addr string) bool { return addr == asked }); len(in.Endpoints) == 0 {
 			in.Endpoints = all
 		}

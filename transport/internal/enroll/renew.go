@@ -17,9 +17,11 @@ import (
 )
 
 const (
-	// authorityNotice is how long before its end the authority is warned about: replacing it involves every client.
+	// authorityNotice is how long before the certificate authority expires the warnings begin. It is long, because replacing the
+	// authority involves every client.
 	authorityNotice = 180 * 24 * time.Hour
-	clockTolerance  = 30 * 24 * time.Hour
+	// clockTolerance is the most by which a new certificate is backdated, to allow for clocks that differ.
+	clockTolerance = 30 * 24 * time.Hour
 )
 
 // Renewer keeps a node's certificate valid.
@@ -70,7 +72,7 @@ func (r *Renewer) renew() (bool, error) {
 	}
 	r.authorityEnds = authority.Certificate().NotAfter
 	paths := r.Store.Paths()
-	// This node's own clock dates the certificate, and one that runs ahead must not get it refused by all the others.
+	// Backdate the certificate. If this node's clock runs ahead, the other nodes would otherwise refuse it as not yet valid.
 	request := certs.Request{Name: r.Name, Hosts: r.Hosts, Nodes: true, TTL: r.TTL, Backdate: min(r.TTL/3, clockTolerance)}
 	reason := "it had none"
 	if present, err := tls.LoadX509KeyPair(paths.Cert, paths.Key); err == nil {
@@ -109,6 +111,7 @@ func (r *Renewer) reasonToRenew(present, authority *x509.Certificate) string {
 		return "its names have changed"
 	case left > r.TTL || time.Now().Before(present.NotBefore):
 		return "--cert-ttl was shortened, or the clock went back"
+	// A renewal gains nothing if the certificate already lasts as long as its authority.
 	case left < r.TTL/2 && present.NotAfter.Before(authority.NotAfter):
 		return "half of its life is over"
 	}

@@ -20,7 +20,7 @@ import (
 
 const dirName = "tls"
 
-// Store is the data directory whose certificates are meant.
+// Store is the path of a node's data directory. Its methods manage the certificates and keys in the folder tls there.
 type Store string
 
 // Record is what a node remembers of how it enrolled.
@@ -49,7 +49,8 @@ func (s Store) HasAuthority() bool { return exists(s.keyFile()) }
 // Enrolled tells whether the directory holds that key, or has held it.
 func (s Store) Enrolled() bool { return s.HasAuthority() || exists(s.recordFile()) }
 
-// exists counts a file that this user cannot see, so that the error which follows names the permissions.
+// exists also returns true if this user may not look at the file. The caller then goes on to open it, and gets an error about the
+// permissions.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil || errors.Is(err, fs.ErrPermission)
@@ -64,7 +65,7 @@ func (s Store) Trusts(pin [sha256.Size]byte) (bool, error) {
 	return slices.ContainsFunc(bundle, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == pin }), err
 }
 
-// Record is empty for a node whose operator put the authority in place.
+// Record reads how the node enrolled. The result is empty for a node whose operator put the authority in place.
 func (s Store) Record() (r Record, err error) {
 	text, err := os.ReadFile(s.recordFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -88,9 +89,10 @@ func (s Store) SaveRecord(r Record) error {
 	return node.ReplaceFile(s.recordFile(), append(text, '\n'))
 }
 
-// Found creates the authority of a new cluster.
+// Found founds a new cluster: it creates the cluster's certificate authority.
 func (s Store) Found(r Record) error {
-	// OpenSSL and browsers find an issuer by its name, so no two clusters share one. The spaces keep it from being a node's name.
+	// OpenSSL and browsers find an issuer by its name, so each cluster's authority gets a random one. The name has spaces, so
+	// that it cannot be a node's name.
 	authority, err := certs.NewBackdatedAuthority("raftboard authority "+strings.ToLower(rand.Text()[:8]), clockTolerance)
 	if err != nil {
 		return err
@@ -98,12 +100,14 @@ func (s Store) Found(r Record) error {
 	return s.Install(r, authority.Pair)
 }
 
-// Install stores an authority. Its key comes last, so a start that was cut short begins again.
+// Install stores an authority. It writes the key last, because the key marks the work as complete: after a crash before that, the
+// next start begins again.
 func (s Store) Install(r Record, authority certs.Pair) error {
 	if err := platform.MakeDirs(s.Dir(), 0o700); err != nil {
 		return err
 	}
-	// The files then get that owner too, so the node's own user can start after root has.
+	// Give the folder to the owner of the data directory. The files in it then get that owner too, so the node's own user can
+	// still start the node after root has run it.
 	if err := platform.GiveToDirectoryOwner(string(s), dirName); err != nil {
 		return err
 	}

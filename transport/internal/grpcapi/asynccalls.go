@@ -37,7 +37,7 @@ type asyncCall struct {
 	abandoned bool // the caller gave up, or its time is over
 
 	command *boardpb.Command
-	route   interface{ GiveUp(error) error } // the command's place in this node's queue, or on the stream to the leader; nil if it was refused
+	route   interface{ GiveUp(error) error } // its place in this node's queue or on the stream to the leader; nil if refused
 	result  *boardpb.Result
 	err     error          // *node.NotDone or *node.Unknown
 	leader  *wirepb.Leader // the leader that the answering node named
@@ -105,7 +105,7 @@ func (calls *asyncCalls) begin(n *node.Node, a *asyncCall) {
 	calls.expireBy(a.deadline)
 }
 
-// committed tells whether the answer came from this node's own log.
+// committed tells whether the answer came from this node's own log, and not from another node or from an error.
 func (a *asyncCall) committed() bool {
 	_, here := a.route.(node.Enqueued)
 	return here && a.err == nil
@@ -139,8 +139,8 @@ func (calls *asyncCalls) expireBy(deadline time.Time) {
 	}
 }
 
-// takeAnswered returns the calls that were answered since its last call, and removes them from pending. The slice is valid until
-// the next call.
+// takeAnswered returns the calls that were answered since it last ran, and removes them from pending. The slice is valid until
+// takeAnswered runs again.
 func (calls *asyncCalls) takeAnswered() []*asyncCall {
 	calls.mu.Lock()
 	defer calls.mu.Unlock()

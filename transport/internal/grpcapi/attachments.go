@@ -24,7 +24,7 @@ type AttachmentsFace struct {
 	encoder     transfer.Encoder
 }
 
-// transferStream ends a transfer whose caller has stalled, so that it does not keep one of the node's places.
+// transferStream ends a transfer whose caller has stalled, because a node runs only a limited number of transfers at once.
 type transferStream struct {
 	grpc.ServerStream
 	stalled        context.CancelFunc
@@ -41,6 +41,7 @@ func (t *transferStream) inTime(move func(any) error, message any) error {
 func (t *transferStream) Read(into []byte) (int, error) {
 	if len(t.unread) == 0 {
 		var request wirepb.UploadRequest
+		// A Piece decodes the message's data, which is its field number 2, into a buffer that is reused.
 		if err := t.inTime(t.RecvMsg, transfer.Piece{Message: &request, Field: 2, Data: &request.Data, Buffer: &t.buffer}); err != nil {
 			return 0, err
 		}
@@ -55,8 +56,8 @@ func sendOn[M any](t *transferStream) func(*M) error {
 	return func(m *M) error { return t.inTime(t.SendMsg, m) }
 }
 
-// serve authenticates the caller and runs the work in another goroutine, because only the handler's return ends a blocked send
-// or receive.
+// serve authenticates the caller and runs the work. It does both in another goroutine, so that the handler can return at any
+// time: nothing else ends a blocked send or receive. failure wraps a refusal in the stream's type of message.
 func (f *AttachmentsFace) serve(stream grpc.ServerStream, failure func(*boardpb.Result) any, work func(*transferStream, *boardpb.Actor) *boardpb.Result) error {
 	stalled, cancel := context.WithCancel(stream.Context())
 	defer cancel()

@@ -31,7 +31,7 @@ type BoardFace struct {
 	Forward    *peer.Forwarder
 	Paces      *limits.Paces
 	Sessions   *limits.Gate
-	PerSession int // calls in flight
+	PerSession int // the most calls in flight on one session
 	Metrics    *metrics.Metrics
 	Logger     hclog.Logger
 }

@@ -77,9 +77,9 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 	return actor, refusal.StatusOf(refused, f.Member.Leader())
 }
 
-// onLeader runs an operator's action on the leader: it calls here if this node leads, and otherwise forwards the request, one
-// hop at most. It repeats an action that was not done while there is time, because the action may begin by handing the
-// leadership over.
+// onLeader runs an operator's action on the leader. If this node leads, it calls the function here. Otherwise it forwards the
+// request with method, one hop at most. While there is time, it repeats an action that was certainly not done, because the leader
+// may have to hand its leadership over before the action can run.
 func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, target string,
 	method func(wirepb.ClusterClient, context.Context, Request, ...grpc.CallOption) (Response, error), request Request,
 	here func(context.Context, *node.Node) error) error {
@@ -97,6 +97,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 	for {
 		err := f.tryOnLeader(ctx, actor, here, there)
 		r := refusal.ResultFromError(err)
+		// Stop after a success or an error that allows no retry, and also if too few voters are left to elect a leader.
 		if r == nil || !refusal.WasNotDone(r) || r.Field == boardpb.FieldMajority {
 			return err
 		}
@@ -136,7 +137,8 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 	return lost
 }
 
-// tryOnLeader makes one try: it calls here if this node leads, and otherwise calls there with a client of the leader.
+// tryOnLeader makes one try. If this node leads, it calls the function here. Otherwise it calls the function there with a client
+// of the leader.
 func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	n := f.Member.Node.Load()
@@ -156,7 +158,7 @@ func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 	case leader == "" || leader == f.Member.Self.Id:
 		return refusal.StatusOf(cmp.Or(f.majorityLost(ctx, n.Status().Voters), refusal.NotDone("no leader is known", "repeat it")), nil)
 	}
-	// An act that was sent to a dead or hung leader has an unknown outcome, and cannot be retried.
+	// Check first that the leader answers. An action sent to a dead or hung leader has an unknown outcome, and cannot be retried.
 	if _, err := f.Links.State(ctx, leader); err != nil {
 		return refusal.StatusOf(refusal.NotDone("the leader does not answer: "+status.Convert(err).Message(), "repeat it"), f.Member.Leader())
 	}
@@ -165,7 +167,8 @@ func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 		return refusal.StatusOf(refusal.NotDone(err.Error(), "repeat it"), f.Member.Leader())
 	}
 	ctx = metadata.AppendToOutgoingContext(ctx, auth.HopHeader, f.Member.Self.Id)
-	if actor.Principal != auth.NodeOperator { // without a name, the leader takes this node's certificate for that operator
+	// Tell the leader who the operator is. NodeOperator needs no name: that is whom the leader assumes for a node's certificate.
+	if actor.Principal != auth.NodeOperator {
 		ctx = metadata.AppendToOutgoingContext(ctx, auth.AsHeader, actor.Principal)
 	}
 	err = there(ctx, wirepb.NewClusterClient(conn))
@@ -285,7 +288,8 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 		return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
 	}
 	defer func(file io.Closer) { _ = file.Close() }(data) // it was only read
-	// This View is at least as new as the file, so a rise of the level cannot slip between them.
+	// An older client needs the snapshot converted to the feature level that it knows. The View that decides this is taken after
+	// the snapshot, so the snapshot cannot be of a higher level than the View.
 	view, refused := service.SettledForBackup(ctx, n, n.View(), "")
 	if refused != nil {
 		return refusal.StatusOf(refused, f.Member.Leader())
@@ -301,6 +305,7 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 	buffer := make([]byte, snapshotChunk)
 	for {
 		size, err := io.ReadFull(data, buffer)
+		// Stop if the caller's credential has been revoked or has expired meanwhile.
 		if refused := board.Holds(n.View().Cluster(), actor); refused != nil {
 			return refusal.StatusOf(refused, f.Member.Leader())
 		}

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// drainLibraryStreams ends the streams of gRPC's health and reflection services when the node drains. They know
-// nothing of draining, so one idle caller would hold up every stop.
+// drainLibraryStreams ends the streams of gRPC's health and reflection services when the node drains, that is, takes no more
+// calls because it is stopping. Those services know nothing of that, so one idle caller would hold up every stop.
 func (s interceptors) drainLibraryStreams(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	if !strings.HasPrefix(call.FullMethod, "/grpc.") {
 		return next(server, stream)
@@ -26,6 +26,7 @@ func (s interceptors) drainLibraryStreams(server any, stream grpc.ServerStream, 
 		}
 	}()
 	err := next(server, cancellableStream{stream, ctx})
+	// Unless it was the drain that ended the handler, pass its result on.
 	if ctx.Err() == nil || stream.Context().Err() != nil {
 		return err
 	}

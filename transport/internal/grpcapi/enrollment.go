@@ -30,7 +30,8 @@ func (f *EnrollmentFace) Authorities(context.Context, *wirepb.AuthoritiesRequest
 	return &wirepb.AuthoritiesResponse{Bundle: f.Files.Bundle()}, nil
 }
 
-// Admit hands the authority to the holder of a join string, once the name of its node is free.
+// Admit gives the certificate authority's key to a new node that brings a join string. If an earlier node had the same name, that
+// name must be freed first.
 func (f *EnrollmentFace) Admit(ctx context.Context, request *wirepb.AdmitRequest) (*wirepb.AdmitResponse, error) {
 	local := f.Cluster.Member
 	credential, refused := f.Auth.ResolveJoin(ctx)
@@ -63,7 +64,7 @@ func (f *EnrollmentFace) Admit(ctx context.Context, request *wirepb.AdmitRequest
 			answer.GrpcAddrs = append(answer.GrpcAddrs, known.GrpcAddr)
 		}
 	}
-	// A warning, so that no log level hides who has the key.
+	// This is logged as a warning, so that a quiet log still shows who has the key.
 	f.Cluster.Logger.Warn("admitted a node, and gave it the authority's key", "node", refusal.Clip(request.NodeName, 64), "from", from.Addr.String(),
 		"credential", credential.Id, "invited_by", credential.Author)
 	return answer, nil
@@ -79,8 +80,8 @@ func fromAnotherMachine(caller *peer.Peer) bool {
 	return ip != nil && !ip.IsLoopback() && !ip.Equal(net.ParseIP(hostOf(caller.LocalAddr.String())))
 }
 
-// freeName makes room for a node that comes back without its data. A member is only taken for gone if it is silent and
-// the newcomer has its address: two machines may well share a host name.
+// freeName frees the name of holder for a node that comes back without its data. It removes a member only if that does not answer
+// and the newcomer has its address. The name alone proves nothing, because two machines may well share a host name.
 func (f *EnrollmentFace) freeName(ctx context.Context, holder *boardpb.Node, addr string) error {
 	cluster := f.Cluster
 	if !holder.Removed {
@@ -114,7 +115,8 @@ func (f *EnrollmentFace) freeName(ctx context.Context, holder *boardpb.Node, add
 		})
 }
 
-// atLeader acts with this node's own authority. What an earlier attempt has done already is not found, which is fine.
+// atLeader runs an action on the leader with the rights of this node's own certificate: here if this node leads, and otherwise
+// there. It treats "not found" as success, because an earlier attempt may have done the action already.
 func (f *EnrollmentFace) atLeader(ctx context.Context, here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()

@@ -50,7 +50,7 @@ func (f *PeerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.F
 	return &wirepb.FenceResponse{Index: index}, nil
 }
 
-// Digest answers this node's digest after an entry, if it remembers it.
+// Digest returns the checksum that this node's state had after a given log entry, if the node still remembers it.
 func (f *PeerFace) Digest(ctx context.Context, request *wirepb.DigestRequest) (*wirepb.DigestResponse, error) {
 	n, err := f.CheckCaller(ctx)
 	if err != nil {
@@ -68,6 +68,8 @@ func (f *PeerFace) NodeStatus(ctx context.Context, request *wirepb.NodeStatusReq
 	if _, err := f.CheckCaller(ctx); err != nil {
 		return nil, err
 	}
+	// The row includes this node's proof that it uses the shared store of attachments. The caller trusts only a proof that was
+	// written since its own start, so an older one must be renewed.
 	f.Attachments.RenewProof(time.Duration(request.UptimeMs) * time.Millisecond)
 	return &wirepb.NodeStatusResponse{State: f.Monitor.OwnState()}, nil
 }
@@ -103,6 +105,7 @@ func (p *forwardReceiver) loop(requests <-chan *wirepb.ForwardRequest, ended <-c
 			p.takeAll(request)
 		case <-p.async.wake:
 		case <-p.async.expiry.C:
+			// If the commands are late only because a slow link is still carrying them to the followers, give them more time.
 			if service.Replicating(p.node) {
 				p.async.extend()
 			}
@@ -164,6 +167,7 @@ func (p *forwardReceiver) flush() error {
 
 // takeAll starts the commands of one message.
 func (p *forwardReceiver) takeAll(request *wirepb.ForwardRequest) {
+	// The other node offers to pack several commands and answers into one message. Accept the offer.
 	if request.Packs {
 		p.packs = true
 		p.ready = append(p.ready, &wirepb.ForwardResponse{Packs: true})

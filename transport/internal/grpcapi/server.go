@@ -52,7 +52,8 @@ func NewServer(w *wire.Wire, local *member.Local, auth callers, panics panicRepo
 		grpc.Creds(w.GrpcPort(local.Identity)), grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}}),
 		grpc.ChainUnaryInterceptor(s.recoverUnary, w.AdmitUnary),
 		grpc.ChainStreamInterceptor(s.recoverStream, w.AdmitStream, s.drainLibraryStreams),
-		grpc.ConnectionTimeout(limits.HandshakeTimeout), // even Stop waits for a silent connection, by default for two minutes
+		// Even Stop waits for a connection that never finishes its handshake, by default for two minutes.
+		grpc.ConnectionTimeout(limits.HandshakeTimeout),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minClientPing, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			Time: serverPing, Timeout: wire.PeerPingWait, MaxConnectionAge: limits.ConnAge, MaxConnectionAgeGrace: connAgeGrace,

@@ -34,8 +34,9 @@ import (
 // A session is one multiplexed stream: it runs any number of calls at once, and answers each when it is done. Only its main loop
 // sends. Answers that are ready together go into one message, if the client can take that.
 //
-// Most calls are asyncCalls. Any other has a goroutine, which passes its answer through a channel, and counts against no limit
-// of the node while it waits for a slow client. The loop takes no requests from a client that does not read its answers.
+// Most calls are asyncCalls, which need no goroutine. Any other call has a goroutine, which passes its answer through a channel,
+// and counts against no limit of the node while it waits for a slow client. The loop takes no requests from a client that does
+// not read its answers.
 type session struct {
 	*BoardFace
 	actor  *boardpb.Actor // resolved once, when the stream opened
@@ -49,9 +50,9 @@ type session struct {
 	gets     []*asyncCall // reads that readGets has yet to start
 	answers  chan *wirepb.SessionResponse
 	running  sync.WaitGroup
-	calls    map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
+	calls    map[uint64]context.CancelFunc // the calls that have a goroutine; only the main loop uses it
 	waiting  map[uint64]bool               // the calls that the node holds until something happens; they have a limit of their own
-	omitting map[uint64]bool               // the calls that said omit_values
+	omitting map[uint64]bool               // the calls whose request has OmitValues set
 	ready    []*wirepb.SessionResponse     // to be sent
 }
 
@@ -104,7 +105,9 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 	age := time.NewTimer(limits.StreamAge)
 	defer age.Stop()
 	drain, over := c.Member.Draining, (<-chan struct{})(nil)
+	// leaving: the session has said Goodbye. halfClosed: the client sends no more requests, but still reads answers.
 	leaving, halfClosed := false, false
+	// linkCheck fires when it is time to see whether a slow link between the nodes delays the calls; see waitForLink.
 	var linkCheck <-chan time.Time
 	for !halfClosed || c.inFlight() > 0 {
 		var goodbye string
@@ -209,7 +212,8 @@ func (c *session) flush(ctx context.Context) error {
 	return nil
 }
 
-// omitValues takes the values out of the grants whose callers do not need them.
+// omitValues removes the key's value from each answer that grants a lease, if the caller has said that it does not need the
+// value.
 func (c *session) omitValues() {
 	for _, answer := range c.ready {
 		if !c.omitting[answer.Id] {
@@ -217,7 +221,7 @@ func (c *session) omitValues() {
 		}
 		delete(c.omitting, answer.Id)
 		if applied := answer.GetApplied(); applied.GetResult().GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-			applied.Result = proto.CloneOf(applied.Result) // another try of the same claim may wait for it
+			applied.Result = proto.CloneOf(applied.Result) // a retry of the same claim may share this Result
 			for _, r := range append([]*boardpb.Result{applied.Result}, applied.Result.Results...) {
 				if r.Generation > 0 && len(r.Value) > 0 {
 					r.Value, r.ValueGone = nil, true
@@ -239,6 +243,7 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 	var sizes [limits.MaxPacked]int
 	for n = 1; n < len(ready); n++ {
 		l, id := senderFields(ready[n])
+		// leader and by point into the last answer that names the leader and the answering node; l and id point into this one.
 		repeats := id != nil && by != nil && *l == *leader
 		if repeats {
 			*l, *id = nil, ""
@@ -281,7 +286,7 @@ func senderFields(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node 
 func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, leaving bool) {
 	if request.Packs {
 		answer := &wirepb.SessionResponse{Packs: true}
-		if !c.packs { // later greetings are pings on a crowded link
+		if !c.packs { // only the first time; a client repeats Packs as a ping on a busy link
 			answer.Members = c.members()
 		}
 		c.packs, c.ready = true, append(c.ready, answer)

@@ -31,6 +31,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 	if cmd == nil || n == nil || hasHooks {
 		return false
 	}
+	// The node may hold a command that asks to wait, or whose work grows with the board and so may run as a long operation.
 	mayBeHeld := service.WaitOf(cmd) > 0 || cmd.MayRunAsJob()
 	if mayBeHeld || service.HasReport(cmd) || board.AboutFiles(cmd) {
 		return false
@@ -45,6 +46,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 			return false
 		}
 	}
+	// Enter counts the command among the node's calls in flight. Leave must follow when it has its answer.
 	if refused := s.Enter(); refused != nil {
 		c.refuseCommand(request.Id, cmd, refused)
 		return true
@@ -89,11 +91,13 @@ func (c *session) refuseCommand(id uint64, cmd *boardpb.Command, r *boardpb.Resu
 // startGet queues a linearizable read of one key for readGets. It returns false for any other request, which needs a goroutine.
 func (c *session) startGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, read := c.Service, request.GetRead()
+	// The only value below LINEARIZABLE is UNSPECIFIED, which means the same.
 	isLinearizableGet := read.GetGet() != nil && read.Consistency <= wirepb.Consistency_CONSISTENCY_LINEARIZABLE
 	if !isLinearizableGet || s.Hooks.AfterRead != nil {
 		return false
 	}
-	if c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil { // a read that times out here would not hear the cause
+	// In an outage, use the slow path. A read that timed out on the fast path would not tell its caller the cause.
+	if c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil {
 		return false
 	}
 	refused := s.Enter()
@@ -175,7 +179,9 @@ func (c *session) collectAnswers(ctx context.Context) {
 			r = refusal.ResultOf(a.err)
 		}
 		mayTryAgain := refusal.WasNotDone(r) && !a.abandoned
-		readsBoard := r.File != nil || query.NeedsMarks(r) || s.MayWarnOfWrite(a.command, r) // which may wait for a View
+		// Some answers must be completed from the board's state. That may mean waiting for a View, which the main loop must not
+		// do.
+		readsBoard := r.File != nil || query.NeedsMarks(r) || s.MayWarnOfWrite(a.command, r)
 		if mayTryAgain || readsBoard {
 			c.finishInGoroutine(ctx, a, r, a.leader)
 			continue

@@ -34,9 +34,9 @@ import (
 const (
 	httpHeaderTime  = 5 * time.Second
 	httpRequestTime = 10 * time.Second // for headers and body together; the gateway extends it while a large body keeps coming
-	httpStallTime   = 30 * time.Second // in which an HTTP/2 connection takes no byte
+	httpStallTime   = 30 * time.Second // an HTTP/2 connection that takes no byte for this long is closed
 	httpIdleTime    = 2 * time.Minute
-	// httpDrainTime lets ordinary requests finish at a node that stops. Those that wait are cancelled after it.
+	// httpDrainTime is how long requests have to finish when the node stops. Those that are still waiting then are cancelled.
 	httpDrainTime = time.Second
 )
 
@@ -59,7 +59,7 @@ type Port struct {
 	Wire    *wire.Wire
 	Metrics *metrics.Metrics
 	Logger  hclog.Logger
-	Hosts   []string
+	Hosts   []string // the host names that the port answers to
 	Proxies []string // those of Hosts that the operator named
 
 	Attachments *attachments.Service
@@ -111,6 +111,7 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if time.Since(r.Context().Value(httpConnKey{}).(*httpConn).opened) > limits.ConnAge {
 		w.Header().Set("Connection", "close")
 	}
+	// The node gives items with files only to a client that states a feature level which has attachments.
 	if knowsAttachments(r) {
 		r = r.WithContext(atNewestLevel(r.Context()))
 	}
@@ -147,6 +148,7 @@ func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn
 		md: metadata.MD{auth.TokenHeader: tokens, auth.AsHeader: names, auth.UserHeader: {defaultName}}}
 	ctx := conn.incoming(r.Context())
 	if !p.Auth.Off {
+		// AtTheDoor counts a request with an unknown credential against the limit on such calls, and Known ends that.
 		ctx, err := p.Auth.AtTheDoor(ctx, nil)
 		if err != nil {
 			return nil, nil, refusal.ResultFromError(err)

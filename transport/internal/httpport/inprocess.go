@@ -35,12 +35,12 @@ func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 	return metadata.NewIncomingContext(peer.NewContext(ctx, c.peer), c.md)
 }
 
-// atNewestLevel states what a gRPC client of this version would.
+// atNewestLevel adds the metadata by which a gRPC client of this version says that it knows the newest feature level.
 func atNewestLevel(ctx context.Context) context.Context {
 	return metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
 }
 
-// admit checks the rate of calls, and gives the node its own copy of the request.
+// admit checks the caller's rate of calls, and copies request into own, which the node may then keep and change.
 func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
 	apply, _ := request.(*wirepb.ApplyRequest)
 	if refused := c.port.Paces.TakeFor(c.actor, apply.GetCommand()); refused != nil {
@@ -81,7 +81,8 @@ func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *
 	}
 	began := time.Now()
 	if own.GetDescribe() != nil {
-		// The node would otherwise take the gateway for an old client, and walk the whole board for a digest of level 1.
+		// A description includes the board's checksum. The node would otherwise take the gateway for an old client, and walk the
+		// whole board to compute that checksum as feature level 1 defines it.
 		ctx = atNewestLevel(ctx)
 	}
 	answer := c.port.Service.Read(ctx, c.actor, own)
@@ -94,8 +95,9 @@ func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest,
 	if refused := c.admit(own, request); refused != nil {
 		return refused
 	}
-	// ServeWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
-	// So the deferred call waits for a running send and then keeps the turn, which makes any later send fail.
+	// ServeWatch may give up on a slow reader while send still blocks, but an HTTP handler must not return during a write. So
+	// turn serves as a lock that each send holds. The deferred call takes that lock and never releases it: it waits for a running
+	// send, and makes any later send fail.
 	turn := make(chan struct{}, 1)
 	defer func() { turn <- struct{}{} }()
 	return c.port.Watches.ServeWatch(ctx, c.actor, own, func(m *watch.Sending) error {

@@ -16,8 +16,8 @@ import (
 // (TRIALS T-57).
 const MaxAnswerBytes = MaxMessageBytes - 64<<10
 
-// FitResultOf is FitResult, but does not measure the answer to a plain write, which is always small. Measuring a
-// Result costs as much as encoding it.
+// FitResultOf is like FitResult, but does not measure the answer to a successful set or append. That answer is always small,
+// unless it lists ended leases. Measuring a Result costs as much as encoding it.
 func FitResultOf(c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	isPlainWrite := c.GetSet() != nil || c.GetAppend() != nil
 	if isPlainWrite && r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && len(r.Ended) == 0 {
@@ -34,7 +34,8 @@ func FitResult(r *boardpb.Result) *boardpb.Result {
 		return r
 	}
 	if slices.ContainsFunc(r.Results, func(step *boardpb.Result) bool { return len(step.Ended) > 0 }) {
-		// The items of a work batch matter more than its lists of ended leases, which the holders' keepalives report too.
+		// This is the answer to a work batch, which has one Result for each of its commands. Drop their lists of ended leases
+		// first. The items matter more, and the holders also learn of those leases from their keepalives.
 		r = proto.CloneOf(r)
 		for _, step := range r.Results {
 			step.Ended = nil
@@ -71,7 +72,8 @@ func outcomeName(o boardpb.Outcome) string {
 // front. The leases there belong to other loops (client sessions) than the caller's, and the board reports them again until
 // their own loop has been told.
 func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
-	// Expiries go first: a holder notices those by its own clock, and any other end only from here.
+	// Expired leases are dropped first, because a holder notices an expiry by its own clock. It learns of any other end only from
+	// this list.
 	var expired, others []*boardpb.Ended
 	for _, e := range r.Ended {
 		if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED {

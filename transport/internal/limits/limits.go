@@ -45,8 +45,8 @@ const (
 	FinishCalls      = 10 * time.Second // for the calls that still run when a node or a stream takes no new ones
 )
 
-// StreamAge is when a session or a watch is asked to open anew. It is shorter than the time that its connection may last, so
-// that no call is cut in the middle (ECOSYSTEM §3).
+// StreamAge is the age at which the client of a session or a watch is asked to open a new stream. A connection may last longer
+// than that (ConnAge plus a grace period), so that no call is cut in the middle (ECOSYSTEM §3).
 const StreamAge = 30 * time.Minute
 
 // A Gate bounds how many calls or streams of one kind run at once.

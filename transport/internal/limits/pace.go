@@ -22,8 +22,8 @@ type Paces struct {
 	others *pace // shared by the principals beyond maxPaces
 }
 
-// A pace has a reserve for renewals. Busy workers take each call as soon as there is room for it,
-// and would otherwise starve the renewals of their own leases.
+// A pace holds the token buckets of one principal. Renewals of leases have a second bucket as a reserve. Busy workers use up the
+// first as fast as it fills, and would otherwise be unable to renew their own leases.
 type pace struct{ calls, renewals *rate.Limiter }
 
 func newPace(perSecond int) *pace {
@@ -40,8 +40,9 @@ func NewPaces(perSecond int) *Paces {
 // Take lets one call of a principal pass, or returns a refusal that says when to try again.
 func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
 
-// TakeFor is Take for a call that may bring a command. A work batch passes like one call, and its other steps
-// delay the calls that follow by a second at most. Keepalives and heartbeats that find no room use a reserve of the same size.
+// TakeFor is like Take, for a call that may bring a command. A work batch, which bundles several commands, is admitted as one
+// call. Its other commands are charged afterwards, and delay later calls by a second at most. Keepalives and heartbeats use the
+// reserve if the first bucket is empty.
 func (p *Paces) TakeFor(actor *boardpb.Actor, c *boardpb.Command) *boardpb.Result {
 	if p.perSecond == 0 {
 		return nil

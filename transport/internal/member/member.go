@@ -21,7 +21,7 @@ type Local struct {
 	URL      string // where clients reach the HTTP port, or ""
 	Book     addresses
 	Identity func() (clusterID, clusterName string)
-	Waiting  func() string // what a fresh node waits for
+	Waiting  func() string // what the node waits for while it belongs to no cluster
 
 	Node      atomic.Pointer[node.Node] // nil until this node belongs to a cluster
 	restoring atomic.Pointer[string]    // how far a snapshot has been read; nil while none is being read
@@ -29,7 +29,7 @@ type Local struct {
 
 	Leaving  chan struct{} // closed when this node is no longer ready: it will stop
 	Draining chan struct{} // closed when nothing new is let in
-	Finished chan struct{} // closed when the time for finishing is over
+	Finished chan struct{} // closed when the running calls have had their time to finish
 }
 
 // Leader is the hint that every answer carries; nil when nobody is known to lead.
@@ -49,7 +49,8 @@ func (m *Local) Leader() *wirepb.Leader {
 	return hint
 }
 
-// NodeByID returns what is known of a node, or nil. It prefers what the node has said of itself to the cluster's record.
+// NodeByID returns what is known of a node, or nil. What the node has said about itself takes precedence over the cluster's
+// record.
 func (m *Local) NodeByID(id string) *boardpb.Node {
 	if id == m.Self.Id {
 		return m.Self

@@ -10,7 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// storeWarnings says each kind of problem once, because the nodes share the store.
+// storeWarnings returns the warnings about the store of attachments. It reports each kind of problem only once, because the nodes
+// share the store.
 func storeWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	said := map[string]bool{}
 	for _, n := range nodes {
@@ -39,7 +40,8 @@ func refusedUploadNotes(nodes []*wirepb.NodeState) (notes []string) {
 	return notes
 }
 
-// graceNotes names the scheduled backups that are kept for longer than the files to which only they refer.
+// graceNotes points out nodes that keep backups for longer than the grace period of attachments. A backup only refers to attached
+// files, and the cluster deletes a file once it has been unused for that period. So an older backup may lack files.
 func graceNotes(view *state.View, nodes []*wirepb.NodeState) (notes []string) {
 	if files, _ := view.StoredTotals(); files == 0 && view.Cluster().GetAttachmentGraceMs() == 0 {
 		return nil

@@ -2,8 +2,8 @@ package monitor
 
 import wirepb "raftboard/transport/pb"
 
-// backupWarnings names the nodes whose last backup failed or is overdue. The status of a single node leaves them out,
-// because it serves as a health check, and a restart mends no backup.
+// backupWarnings names the nodes whose last backup failed or is overdue. Only the status of the whole cluster has these warnings.
+// The status of a single node serves as a health check, and restarting the node would not repair its backups.
 func backupWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
 		if failure := n.GetBackups().GetFailure(); failure != "" {

@@ -16,19 +16,20 @@ import (
 
 const (
 	chosenLease      = 2 * time.Second // Raft's leader lease, if no flag sets it
-	longestRoundTrip = chosenLease / 2 // at which a leader can keep that lease
+	longestRoundTrip = chosenLease / 2 // the longest round trip at which a leader can keep that lease
 )
 
 // quorum judges which voters could commit together.
 type quorum struct {
 	nodes    []*wirepb.NodeState
 	voters   int
-	expected uint64 // see expectedEntry
+	expected uint64 // the log entry that every node should have; see expectedEntry
 	timingOf func(id string) node.Timing
 	overdue  map[string]bool // the nodes that have lacked a committed entry for longer than overdueAfter
 }
 
-// overdueAfter finds the lag that a count of entries hides, because a few large ones can take minutes on a thin link.
+// overdueAfter is how long a node may lack a committed entry before it counts as lagging. Counting the missing entries is not
+// enough, because a few large ones can take minutes on a slow link.
 const overdueAfter = 10 * time.Second
 
 // quorumOf judges the states that this node gathered. before is its own status from before it asked.
@@ -37,8 +38,10 @@ func (s *Monitor) quorumOf(n *node.Node, before node.Status, nodes []*wirepb.Nod
 	q := quorum{nodes: nodes, voters: len(before.Voters), expected: expectedEntry(nodes, before, after), timingOf: s.timingOf, overdue: map[string]bool{}}
 	for _, state := range nodes {
 		switch {
-		case state.UptimeMs <= firstContactMs:
-		case state.Id == after.ID: // it knows only the age of what it has, and one entry may be on its way after an idle time
+		case state.UptimeMs <= firstContactMs: // it has only just started
+		// This node cannot know the age of an entry that it lacks, so it uses the age of its last one. After an idle time that
+		// entry is old anyway, so a single missing entry does not count.
+		case state.Id == after.ID:
 			q.overdue[state.Id] = after.LastLog+1 < newestCommit(nodes) && n.EntryAge(after.LastLog) > overdueAfter
 		case state.LastLog < before.Commit:
 			q.overdue[state.Id] = n.EntryAge(state.LastLog+1) > overdueAfter
@@ -63,8 +66,9 @@ func (q quorum) canLose() (spare int) {
 	return spare
 }
 
-// survives tells whether some voter still reaches a majority, whichever more voters are lost in addition to those in lost. It
-// tries each choice among the voters from index first on. works[i][j] says that voters i and j can commit together.
+// survives tells whether some voter still reaches a majority after further losses, whichever voters they hit. lost marks the
+// voters that are lost already, and more is the number of further losses. survives tries each choice of them among the voters
+// from index first on. works[i][j] says that voters i and j can commit together.
 func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 	safeLeaders := 0 // the voters that keep a majority whoever else is lost
 	for i, links := range works {
@@ -78,6 +82,7 @@ func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 			safeLeaders++
 		}
 	}
+	// No choices need to be tried if a safe leader must survive, if no losses are left, or if too few voters would remain.
 	if safeLeaders > more || more == 0 || len(works) < majority+more {
 		return safeLeaders > more
 	}
@@ -151,7 +156,8 @@ func (q quorum) tooFar(leader, follower *wirepb.NodeState) bool {
 // warnings gives the reasons for a low canLose that the nodes' own notes do not show.
 func (q quorum) warnings() (warnings []string) {
 	voters := slices.DeleteFunc(slices.Clone(q.nodes), func(n *wirepb.NodeState) bool {
-		return !answeringVoter(n) || isBehind(n.Condition) // what such a node receives holds up the pings
+		// Skip nodes that are catching up, because the log that they receive delays their pings.
+		return !answeringVoter(n) || isBehind(n.Condition)
 	})
 	for _, n := range voters {
 		var cutOff []string

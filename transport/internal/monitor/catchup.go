@@ -12,7 +12,7 @@ import (
 // farBehind is how many committed entries a voter may lack and still count as a help to the next commit.
 const farBehind = 2048
 
-// CatchingUp tells whether a node waits for the log, and not for a majority.
+// CatchingUp tells whether a node is unready because it still lacks log entries, and not because the cluster lacks a majority.
 func CatchingUp(n *node.Node) bool {
 	s := n.Status()
 	return s.Note != nil && (s.LastLog == 0 || isBehind(conditionFor(s.Note)))
@@ -22,14 +22,15 @@ func CatchingUp(n *node.Node) bool {
 func (s *Monitor) askMembers(ctx context.Context, own node.Status) (states []*wirepb.NodeState, voters int) {
 	if own.Suffrage != "none" {
 		states = s.AskStates(ctx, slices.Concat(own.Voters, own.Nonvoters))
-		for _, state := range states { // suffrage as this node knows it
+		for _, state := range states { // use this node's view of who votes, instead of what each node says
 			if state.Suffrage = "voter"; slices.Contains(own.Nonvoters, state.Id) {
 				state.Suffrage = "nonvoter"
 			}
 		}
 		return states, len(own.Voters)
 	}
-	// This node's log has not reached its own admission, so it does not name today's members.
+	// This node's log does not yet hold the entry that admitted it, so the log does not list today's members. Ask every node
+	// whose address is known instead.
 	states = s.AskStates(ctx, s.Links.Known())
 	for _, state := range states {
 		if state.Role == "unreachable" { // the cautious guess
@@ -60,8 +61,9 @@ func noteProgress(nodes []*wirepb.NodeState) {
 	}
 }
 
-// expectedEntry is the entry that every node should have had when it answered. That is this node's commit index from
-// before it asked, so that a slow answer never looks like lag, unless this node is itself far behind.
+// expectedEntry returns the log entry that every node should have had when it answered. before and after are this node's status
+// from before and after it asked them. The result is the commit index in before, so that a slow answer never looks like lag. If
+// this node is itself far behind, it is the highest commit index of any node instead.
 func expectedEntry(nodes []*wirepb.NodeState, before, after node.Status) uint64 {
 	if newest := newestCommit(nodes); after.LastLog+farBehind < newest {
 		return newest

@@ -18,16 +18,18 @@ func (s *Monitor) wall() time.Time {
 	return time.Now()
 }
 
-// clockAhead is how far another clock is certainly ahead of this node's, in ms, or behind if it is negative. The other
-// node read it between two readings here, so a slow answer never looks like skew.
+// clockAhead returns how many ms another node's clock is certainly ahead of this node's; a negative result means behind. The
+// other node read its clock (wallMs) at some moment between asked and answered. Only the distance from that interval counts, so a
+// slow answer never looks like skew.
 func clockAhead(asked, answered time.Time, wallMs int64) int64 {
-	if wallMs == 0 { // an older binary
+	if wallMs == 0 { // an older binary does not report its clock
 		return 0
 	}
 	return max(0, wallMs-answered.UnixMilli()) + min(0, wallMs-asked.UnixMilli())
 }
 
-// clockWarnings names the two nodes whose clocks are furthest apart, if that can set timestamps back.
+// clockWarnings names the two nodes whose clocks are furthest apart, if they differ so much that timestamps could jump back at a
+// change of leader.
 func clockWarnings(nodes []*wirepb.NodeState) []string {
 	known := slices.DeleteFunc(slices.Clone(nodes), func(n *wirepb.NodeState) bool { return n.WallMs == 0 })
 	if len(known) == 0 {

@@ -47,12 +47,12 @@ func (s *Monitor) remark(own node.Status) (wirepb.NodeCondition, string) {
 	return well, ""
 }
 
-// isBehind tells whether a node waits for the log, and not for a majority.
+// isBehind tells whether a node is unready because it has yet to receive or apply the log, and not for lack of a majority.
 func isBehind(c wirepb.NodeCondition) bool {
 	return c == catchingUp || c == behindLeader || c == receivingSnapshot || c == replaying
 }
 
-// readOlderNote fills in what a node before 0.5.0 says only in its note.
+// readOlderNote derives Condition and ToldToStop from the text of a node's note. Nodes before version 0.5.0 send only that text.
 func readOlderNote(n *wirepb.NodeState) {
 	if n.Condition != wirepb.NodeCondition_NODE_CONDITION_UNSPECIFIED {
 		return

@@ -4,7 +4,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// lostWritesWarnings repeats what a leader, present or past, says of members that stopped rather than give up committed entries.
+// lostWritesWarnings warns of nodes that lack acknowledged writes. A member stops if such a node, as leader, asks it to give up
+// committed entries. The present or former leader says so in its note, which the warning repeats.
 func lostWritesWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
 		if n.Condition == lostWrites {

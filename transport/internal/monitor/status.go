@@ -40,11 +40,11 @@ type peerStates interface {
 type Monitor struct {
 	Member  *member.Local
 	Links   peerStates
-	Wire    *wire.Wire // what the certificates say
+	Wire    *wire.Wire // the source of facts and warnings about the certificates
 	Load    func() (sessions, watchers int64, refused uint64)
 	Exposed bool // auth is off and an address is not loopback
 	DataDir string
-	Memory  uint64 // that this process may use
+	Memory  uint64 // the bytes of memory that this process may use
 	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
 	Timing  node.Timing       // as it was given
@@ -71,7 +71,7 @@ func (s *Monitor) Members() *wirepb.MembersResponse {
 	}
 	view := n.View()
 	answer.Applied = view.Applied()
-	for _, known := range view.Cluster().Nodes { // only the record, so that clients can order two lists by Applied
+	for _, known := range view.Cluster().Nodes { // not the address book, so that Applied tells clients which list is newer
 		if !known.Removed {
 			answer.Members = append(answer.Members, known)
 		}
@@ -79,9 +79,11 @@ func (s *Monitor) Members() *wirepb.MembersResponse {
 	return answer
 }
 
+// Status describes the cluster. With local, it asks no other node and lists only this one.
 func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
 	answer := s.gatherStatus(ctx, actor, local)
-	if s.Member.Leader().GetTerm() != answer.Leader.GetTerm() { // the wait for a dead leader can outlast its replacement
+	// A new leader may have been elected while gatherStatus waited for the dead one to answer. The answer is then out of date.
+	if s.Member.Leader().GetTerm() != answer.Leader.GetTerm() {
 		return s.gatherStatus(ctx, actor, local)
 	}
 	return answer
@@ -143,7 +145,9 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
 	reachable, troubled, isReceivingLog := 0, 0, false
 	for _, n := range answer.Nodes {
-		if n.Id == answer.NodeId { // what a leader sends may fill a thin link, so that the others' answers come too late
+		// While this node catches up, the log may fill a slow link, so that the other nodes' answers come too late. Their silence
+		// then does not prove that the majority is lost.
+		if n.Id == answer.NodeId {
 			isReceivingLog = isBehind(n.Condition)
 		}
 		if answeringVoter(n) {
@@ -231,7 +235,9 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		Backups:          s.Backups.State(),
 		Attachments:      s.Attachments.State(),
 	}
-	if s.AdmitsNodes { // nobody watches the end of a certificate that renews itself, so every node's status reports a failure
+	// Nobody monitors the expiry of a certificate that renews itself. So a failed renewal goes into this node's row, from where
+	// the status of every other node reports it.
+	if s.AdmitsNodes {
 		state.CertificateWarning = s.Wire.Warning()
 	}
 	if err := s.Member.Ready(); err != nil {

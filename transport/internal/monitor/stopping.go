@@ -13,11 +13,13 @@ import (
 // A node that is told to stop can wait until the cluster can spare its vote. This file decides when that is.
 
 const (
-	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that nodes before 0.5.0 do not count on its vote.
+	// toldToStopNote is appended to the status note of a node that waits in AwaitSpare. Nodes before version 0.5.0 look for this
+	// text, and then do not count on that node's vote.
 	toldToStopNote = "was told to stop"
 
 	spareEvery = 500 * time.Millisecond
-	// spareSettle outlasts an election, a lost call, and the decision of another node that stops at the same time.
+	// spareSettle is how long a node must have been probablySpare before it stops. That is longer than an election, a lost call,
+	// or the decision of another node that stops at the same time.
 	spareSettle = 5 * time.Second
 )
 
@@ -26,12 +28,12 @@ type need int
 
 const (
 	needed        need = iota
-	probablySpare      // if that stays so for spareSettle
+	probablySpare      // the node may stop if this lasts for spareSettle
 	spare
 )
 
-// AwaitSpare returns when stopping this node no longer takes the majority away, or when ctx ends. It calls waits
-// once if it cannot return at once.
+// AwaitSpare returns when the cluster would keep its majority without this node, or when ctx ends. If it has to wait, it first
+// calls the function waits, once.
 func (s *Monitor) AwaitSpare(ctx context.Context, waits func()) {
 	s.toldToStop.Store(true)
 	lastNeeded := time.Now()
@@ -62,14 +64,15 @@ func (s *Monitor) need(ctx context.Context) need {
 	}
 	before := n.Status()
 	voters := before.Voters
-	if len(voters) == 1 || !slices.Contains(voters, s.Member.Self.Id) { // no wait gives a lone voter a substitute
+	if len(voters) == 1 || !slices.Contains(voters, s.Member.Self.Id) { // a lone voter would wait for ever
 		return spare
 	}
 	states := s.AskStates(ctx, voters)
 	i := slices.IndexFunc(states, func(n *wirepb.NodeState) bool { return n.Id == s.Member.Self.Id })
 	self, q := states[i], s.quorumOf(n, before, states)
 	others := slices.Delete(slices.Clone(states), i, i+1)
-	for _, a := range others { // one that lags, or reaches only this node, cannot stand in for it
+	// A voter cannot stand in for this node if it lags, or if it reaches no voter but this one. Count it as not ready.
+	for _, a := range others {
 		linked := func(b *wirepb.NodeState) bool { return a != b && !blocked(a, b) && !blocked(b, a) }
 		reachesAnother := len(others) == 1 || slices.ContainsFunc(others, linked)
 		a.Ready = a.Ready && !q.lags(a) && reachesAnother
@@ -92,7 +95,9 @@ func needOf(self *wirepb.NodeState, others []*wirepb.NodeState, hasLeader bool) 
 		case !n.Ready:
 		case !n.ToldToStop:
 			staying++
-		case !self.Ready || n.Name < self.Name: // without an order, two nodes would wait for each other
+		// Both nodes were told to stop, and they would wait for each other without an order. So this node stops first if it is
+		// not ready, or if its name is the greater one.
+		case !self.Ready || n.Name < self.Name:
 			stoppingLater++
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// volume is node.Volume with the backups that share that volume.
+// volume returns how many bytes this node may use on its volume, and how many copies of the boards must fit into them. It adds
+// the backups on that volume to the figures of Node.Volume.
 func (s *Monitor) volume(n *node.Node) (bytes uint64, copies uint32) {
 	if bytes, copies = n.Volume(); bytes == 0 {
 		return 0, 0
@@ -21,7 +22,8 @@ func (s *Monitor) volume(n *node.Node) (bytes uint64, copies uint32) {
 	return bytes + backupBytes, copies + backupCopies
 }
 
-// diskWarnings says that the disk budget is nearly used up, or that a member's volume may not hold one that was set.
+// diskWarnings warns if the disk budget is nearly used up, or if an operator has set a budget that a member's volume may not
+// hold.
 func diskWarnings(d *wirepb.DiskBudget, boards []*wirepb.BoardRow, nodes []*wirepb.NodeState) (warnings []string) {
 	if d.GetBudgetBytes() == 0 {
 		return nil

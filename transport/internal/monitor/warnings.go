@@ -55,7 +55,7 @@ func raftPortWarnings(leader *wirepb.Leader, nodes []*wirepb.NodeState) (warning
 	return warnings
 }
 
-// levelWarnings names the members that report less than the feature level that the cluster has reached.
+// levelWarnings names the members whose highest allowed feature level is below the level that the cluster has reached.
 func levelWarnings(cluster *boardpb.ClusterRecord) (warnings []string) {
 	for _, rec := range cluster.GetNodes() {
 		if !rec.Removed && rec.MaxLevel < cluster.Level {

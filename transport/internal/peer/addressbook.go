@@ -20,9 +20,9 @@ import (
 // maxBookNodes bounds the book; a cluster has a handful of nodes.
 const maxBookNodes = 256
 
-// AddressBook knows the host and port of each node id (RAFT P27). It is only a cache, which the cluster's record, every
-// handshake and every Hello refresh. A file in the data directory carries it over a restart, when nothing else can say where the
-// others are.
+// AddressBook knows the host and port of each node id (RAFT P27). It is only a cache. It is refreshed from the cluster's record
+// of its nodes, from every handshake, and from every Hello call. A file in the data directory carries it over a restart, when
+// nothing else can say where the other nodes are.
 type AddressBook struct {
 	path   string
 	logger hclog.Logger

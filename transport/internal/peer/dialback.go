@@ -19,7 +19,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// sourceHeader tells the leader from which host a follower got the join that it passes on.
+// sourceHeader goes with a request to join that a follower passes on to the leader. It holds the host that the request came from.
 const sourceHeader = "raftboard-source"
 
 // sourceOf is the host that a join came from. It is "" if a node of an older release has passed the join on.
@@ -76,8 +76,9 @@ func (e *Enlistment) reachGRPC(ctx context.Context, joiner *boardpb.Node) error 
 	return err
 }
 
-// reachRaft only connects, because a node accepts nothing on its Raft port until it has joined. For the same reason it
-// remembers a success: the retries of a join that fails later would fill the port's backlog.
+// reachRaft checks that the joiner's Raft port takes a connection. It makes no handshake, because a node does not call Accept on
+// that port until it has joined. Until then each connection stays in the port's backlog, so reachRaft remembers a success:
+// otherwise the retries of a join that fails for another reason would fill the backlog.
 func (e *Enlistment) reachRaft(ctx context.Context, joiner *boardpb.Node) error {
 	e.mu.Lock()
 	reached := slices.ContainsFunc(e.reached, func(n *boardpb.Node) bool { return sameNode(n, joiner) })
@@ -97,8 +98,8 @@ func (e *Enlistment) reachRaft(ctx context.Context, joiner *boardpb.Node) error 
 	return conn.Close()
 }
 
-// whoAnswers says Hello to the node that is expected at addr. It dials anew, so that an old connection decides nothing,
-// and states no addresses of its own, so that the question cannot raise another one.
+// whoAnswers says Hello to the node that is expected at addr. It dials anew, so that the state of an old connection does not
+// decide the result. It leaves out this node's own addresses, because the other node might check them with a call of its own.
 func (e *Enlistment) whoAnswers(ctx context.Context, addr, id string) (*wirepb.HelloResponse, error) {
 	conn, err := e.wire.Peer(addr)
 	if err != nil {

@@ -30,8 +30,8 @@ const (
 )
 
 // Forwarder carries commands from this node to the leader, one hop at most (RAFT P33), over streams that many calls share. When
-// it hears of another leader or a newer term, the pending commands end with an unknown outcome. Their clients then repeat them
-// under the same identity, and so learn what became of them.
+// it hears of another leader or a newer term, the pending commands end with an unknown outcome. Their clients then repeat them in
+// a way that the board recognises as a retry, and so learn what became of them.
 type Forwarder struct {
 	links   *Links
 	running sync.WaitGroup
@@ -40,7 +40,7 @@ type Forwarder struct {
 	current [2]*forwardStream // indexed by forCommands and forRenewals
 	closed  bool
 
-	leaderless   bool
+	leaderless   bool // Heard was last told that nobody leads
 	transferring bool // the answer of Transferring at lookedAt
 	lookedAt     time.Time
 }
@@ -83,7 +83,7 @@ type receiver interface {
 type ForwardCall struct {
 	stream   *forwardStream
 	id       uint64
-	transfer transfer.Call                // ends when the call leaves pending
+	transfer transfer.Call                // counts the call in the link's meter until it leaves pending
 	receiver receiver                     // is told the answer; nil if a goroutine waits on answer instead
 	answer   chan *wirepb.ForwardResponse // has room for the one answer
 	state    atomic.Int32                 // queued, then sent or abandoned, whichever comes first
@@ -98,8 +98,9 @@ const (
 // NewForwarder opens no stream before the first command.
 func NewForwarder(links *Links) *Forwarder { return &Forwarder{links: links} }
 
-// Forward sends a command whose actor is resolved to the leader, and returns its answer with the leader that it named. Without
-// an answer, the result is "not done" if the command certainly never left this node, and "unknown" otherwise.
+// Forward sends a command to the leader; the command's actor must be set already. It returns the answer, and the leader that the
+// answering node named. Without an answer, the result is "not done" if the command certainly never left this node, and "unknown"
+// otherwise.
 func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (
 	r *boardpb.Result, leader *wirepb.Leader) {
 	call, refused := f.newCall(to, term, c, nil)
@@ -166,7 +167,7 @@ func forwardOf(call *ForwardCall, c *boardpb.Command, deadline time.Time) *wirep
 	return &wirepb.ForwardRequest{Id: call.id, Command: c, TimeoutMs: max(time.Until(deadline).Milliseconds(), 1)}
 }
 
-// Begin is Forward without the wait: the receiver is told the answer. It returns nil if there is no stream to the leader.
+// Begin is like Forward, but does not wait: the receiver is told the answer. It returns nil if there is no stream to the leader.
 func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *ForwardCall {
 	call, refused := f.newCall(to, term, c, a)
 	if refused != nil {
@@ -281,13 +282,14 @@ func (f *Forwarder) Close() {
 // that touch it.
 func (s *forwardStream) run(ctx context.Context, peer wirepb.PeerClient) {
 	defer s.cancel()
-	// gRPC must not reopen the stream by itself, because a send would wait for that without a time limit. The first request only
-	// offers to pack several commands into a message: it cancels id 0, which no call has.
+	// The option keeps gRPC from reopening the stream by itself, because a send would wait for that without a time limit.
 	stream, err := peer.Forward(ctx, grpc.MaxRetryRPCBufferSize(0))
 	if err != nil {
 		s.end(err)
 		return
 	}
+	// The first request only offers to pack several commands into a message. It has the harmless form of a cancel for id 0, which
+	// no call has.
 	_ = stream.Send(&wirepb.ForwardRequest{Cancel: true, Packs: true}) // the reader gets any error
 	received := make(chan error, 1)
 	go func() { received <- s.receive(stream) }()
@@ -321,7 +323,8 @@ func (s *forwardStream) gather(o outgoing) (request *wirepb.ForwardRequest) {
 				request.More = append(request.More, o.request)
 			}
 		}
-		if !s.packs.Load() || n == limits.MaxPacked || size > pieceBytes { // the leader waits for the whole message
+		// Keep the message small, because the leader can start none of its commands until all of it has arrived.
+		if !s.packs.Load() || n == limits.MaxPacked || size > pieceBytes {
 			return request
 		}
 		select {
@@ -356,7 +359,9 @@ func (s *forwardStream) deliver(told []*ForwardCall, answer *wirepb.ForwardRespo
 	s.mu.Lock()
 	call := s.takeLocked(answer.Id) // one answer each
 	s.mu.Unlock()
-	if r := answer.Result; r != nil && r.HintWording == nil { // without it, the gateway would show a command that names no board
+	// Rebuild the hint's structured form if the leader sent only its text. The HTTP gateway would otherwise suggest a command
+	// that names no board.
+	if r := answer.Result; r != nil && r.HintWording == nil {
 		r.HintWording = board.RecoverWording(r)
 	}
 	switch {

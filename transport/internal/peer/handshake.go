@@ -49,7 +49,8 @@ func greet(conn net.Conn, hello *wirepb.HelloRequest) (*wirepb.HelloResponse, er
 	return answer, conn.SetDeadline(time.Time{})
 }
 
-// welcome is the accepting half. answer makes the reply. If that is a refusal, welcome sends it and then returns it as an error.
+// welcome is the accepting half of the handshake. It calls the function answer to make the reply. If the reply is a refusal,
+// welcome sends it and then returns it as an error.
 func welcome(conn net.Conn, answer func(*wirepb.HelloRequest) *wirepb.HelloResponse) (*wirepb.HelloRequest, error) {
 	if err := conn.SetDeadline(time.Now().Add(limits.HandshakeTimeout)); err != nil {
 		return nil, err

@@ -13,7 +13,9 @@ import (
 )
 
 const (
-	checkURLEvery = time.Second // a rise of the feature level does not change the roster
+	// checkURLEvery is how often the record is checked even if the list of nodes has not changed. A rise of the feature level can
+	// make the URL due, and does not change that list.
+	checkURLEvery = time.Second
 	retryURLAfter = 100 * time.Millisecond
 )
 
@@ -47,7 +49,8 @@ func (e *Enlistment) KeepURLRecorded(ctx context.Context, n *node.Node) {
 	}
 }
 
-// urlIsOutdated is false for a record that is missing or wrong in other ways, which is the business of KeepAnnounced.
+// urlIsOutdated tells whether the URL is the only thing wrong in the cluster's record of this node. KeepAnnounced repairs a
+// record that is missing or wrong in other ways.
 func (e *Enlistment) urlIsOutdated(n *node.Node) bool {
 	for _, record := range n.View().Cluster().Nodes {
 		if record.Id == e.self.Id && !record.Removed {

@@ -20,7 +20,7 @@ import (
 
 const (
 	rivalsAtOnce = 16                  // addresses asked at one time; more callers wait
-	claimTimeout = 5 * time.Second     // a start waits so long for those who do not answer
+	claimTimeout = 5 * time.Second     // how long a starting node waits for addresses that do not answer
 	renewEvery   = 5 * time.Second     // between two announcements of a running member
 	processHdr   = "raftboard-process" // in the answer to a Hello: the random id of the process
 	rivalHint    = "a data directory belongs to one process; stop it, or join with an empty directory"
@@ -37,8 +37,9 @@ func sameAddrs(a, b *boardpb.Node) bool {
 	return a.GetRaftAddr() == b.GetRaftAddr() && a.GetGrpcAddr() == b.GetGrpcAddr()
 }
 
-// rival returns the live process that holds the id of n at another address, or nil if n may be believed. The result is the
-// record that was known before, so its address is one that has been reached.
+// rival checks a caller that describes itself as n. If a live process has the same id at another address, rival returns the
+// record that this node already had of that process; its address has thus been reached before. It returns nil if n may be
+// believed.
 func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	known := e.member.NodeByID(n.GetId())
 	if known.GetGrpcAddr() == "" || n.GetRaftAddr() == "" || sameAddrs(known, n) {
@@ -47,7 +48,7 @@ func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	select {
 	case e.asking <- struct{}{}:
 		defer func() { <-e.asking }()
-	case <-ctx.Done(): // the caller is gone; nothing is learned from it
+	case <-ctx.Done(): // the caller is gone, so do not believe its new address
 		return known
 	}
 	if !e.answersAs(ctx, known.GrpcAddr, n) && ctx.Err() == nil { // a question that was cut short proves nothing
@@ -68,8 +69,8 @@ func (e *Enlistment) answersAs(ctx context.Context, addr string, n *boardpb.Node
 	return hello.GetNode().GetId() == n.Id && !sameAddrs(hello.Node, n)
 }
 
-// rivalOf returns the address of another process with this node's id, or "". That process either gave the answer itself, or is
-// named in the list of nodes of a refusal.
+// rivalOf looks in the answer to a Hello for another process with this node's id, and returns its address or "". Either that
+// process gave the answer itself, or the answer is a refusal that lists it among its nodes.
 func (e *Enlistment) rivalOf(a helloAnswer) string {
 	if n := a.hello.GetNode(); n.GetId() == e.self.Id {
 		isOtherProcess := a.process != "" && a.process != e.process // older binaries do not say
@@ -165,7 +166,7 @@ func (e *Enlistment) greetMember(ctx context.Context, id string) (*wirepb.HelloR
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, nearPatience+e.Links.patience(id)) // it may first wait for a rival
+	ctx, cancel := context.WithTimeout(ctx, nearPatience+e.Links.patience(id)) // the member may first check for a rival
 	defer cancel()
 	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.GivenTiming)})
 }

@@ -28,9 +28,9 @@ import (
 
 const (
 	discoverEvery  = 300 * time.Millisecond             // between two rounds of Hello, with jitter
-	helloTimeout   = farPatience + 500*time.Millisecond // the other node may first wait for a rival
+	helloTimeout   = farPatience + 500*time.Millisecond // the other node may first look for a rival (impostor.go)
 	joinTimeout    = 15 * time.Second                   // the leader dials back, and commits twice
-	seenFor        = 2 * helloTimeout                   // a fresh node not heard of for so long is forgotten
+	seenFor        = 2 * helloTimeout                   // how long a node without a cluster is remembered
 	progressEvery  = 10 * time.Second                   // how often a waiting node says what it waits for
 	maxJoinTargets = 64
 )
@@ -40,10 +40,10 @@ type Config struct {
 	Join            []string
 	BootstrapExpect int
 	Nonvoter        bool
-	Invited         bool // by a join string, which was accepted only because the node's name was free
+	Invited         bool // the node came with a join string, which was accepted only because its name was free
 	ClusterName     string
-	Timing          node.Timing // what a new node is compared by
-	GivenTiming     node.Timing // zero where the node chooses
+	Timing          node.Timing // the timeouts that nodes compare when a new one joins
+	GivenTiming     node.Timing // the timeouts that flags have set; zero where the node chooses
 	Dial            func(ctx context.Context, addr string) (net.Conn, error)
 	Logger          hclog.Logger
 }
@@ -51,9 +51,10 @@ type Config struct {
 // Enlistment makes this node a member of a cluster, once in its life (ECOSYSTEM §1.1). A node is fresh until then. If one of the
 // addresses of --join belongs to a cluster, the node asks to join that.
 //
-// Otherwise the fresh nodes found one. They exchange Hello, each with the sorted ids of the fresh nodes that it sees. When
-// exactly as many as expected report the same set, the one with the smallest name stores its intent, which describes the new
-// cluster. It asks every member to accept that durably, and then bootstraps Raft. A node that was stopped in between resumes.
+// Otherwise the fresh nodes create a new cluster. They exchange Hello calls, each with the sorted ids of the fresh nodes that it
+// sees. When exactly as many nodes as expected report the same set, the one with the smallest name becomes the founder. It stores
+// an intent, which describes the new cluster, asks every member to accept that intent durably, and then bootstraps Raft. A node
+// that was stopped in between resumes.
 type Enlistment struct {
 	cfg    Config
 	self   *boardpb.Node
@@ -88,7 +89,7 @@ type Enlistment struct {
 type sighting struct {
 	node *boardpb.Node
 	at   time.Time
-	sees []string // the ids it reported; nil if it only called
+	sees []string // the ids of the fresh nodes that it sees; nil if it has reported none
 }
 
 // NewEnlistment makes no connection yet.
@@ -259,8 +260,8 @@ func (e *Enlistment) current(member *boardpb.Node, answers []helloAnswer) *board
 	return member
 }
 
-// offerIntent returns nil once that very member has accepted. It asks who answers first, because older binaries ignore
-// the addressee.
+// offerIntent offers the intent to a member, and returns nil once that very member has accepted. It first checks with a Hello who
+// answers at the address, because older binaries ignore the header that says which node a call is for.
 func (e *Enlistment) offerIntent(ctx context.Context, member *boardpb.Node, request *wirepb.IntentRequest) error {
 	peer, err := e.peer(member.GrpcAddr)
 	if err != nil {
@@ -389,13 +390,15 @@ func (e *Enlistment) noteAnswer(a helloAnswer) {
 
 func (e *Enlistment) ownHello() *wirepb.HelloRequest {
 	cluster, timing := e.ClusterID(), e.cfg.Timing
-	if cluster != "" { // no release compares the timing in a member's Hello, and status needs the flags
+	// A member sends the timeouts that its flags have set, which the status needs. That is safe, because no release compares the
+	// timeouts in a member's Hello.
+	if cluster != "" {
 		timing = e.cfg.GivenTiming
 	}
 	return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self, Timing: timingOf(timing), Seen: e.seenIDs()}
 }
 
-// noteFreshNode records a fresh node, and the ids that it sees. With nil, its earlier list stays.
+// noteFreshNode records a fresh node, and the ids that it sees. If sees is nil, the node's earlier list stays.
 func (e *Enlistment) noteFreshNode(n *boardpb.Node, sees []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -446,7 +449,7 @@ func (e *Enlistment) peer(addr string) (wirepb.PeerClient, error) {
 		var err error
 		var options []grpc.DialOption
 		if host := e.named[addr]; host != "" {
-			options = append(options, grpc.WithAuthority(host)) // which its certificate has, and not the address
+			options = append(options, grpc.WithAuthority(host)) // the certificate holds this name, and not the address
 		}
 		if conn, err = e.wire.Peer(addr, options...); err != nil {
 			return nil, fmt.Errorf("%s: %w", addr, err)
@@ -456,7 +459,7 @@ func (e *Enlistment) peer(addr string) (wirepb.PeerClient, error) {
 	return wirepb.NewPeerClient(conn), nil
 }
 
-// HangUp closes the connections that discovery made.
+// HangUp closes the connections that the method peer has made. With forGood, no new ones can be made afterwards.
 func (e *Enlistment) HangUp(forGood bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

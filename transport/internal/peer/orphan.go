@@ -17,8 +17,9 @@ import (
 // This file tells a follower whether it is an orphan: whether its leader's process has ended or is silent. The followers ask
 // each other that, so that they can elect a new leader before Raft's own timeout.
 
-// A process that ends closes its sockets one after the other, and what it has sent is read first. So gone looks several times,
-// with pauses that double between these bounds.
+// The method gone checks several times, with pauses that double from goneFirst to goneLast. One check is not enough: a process
+// that ends closes its sockets one after the other, and this node sees a connection end only after it has read all that was sent
+// on it.
 const (
 	goneFirst = 2 * time.Millisecond
 	goneLast  = 50 * time.Millisecond
@@ -33,7 +34,9 @@ func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 			conn, err := l.dial(ctx, addr)
 			if err == nil {
 				_ = conn.Close()
-				if pause == goneLast { // an earlier connection may have come just before the port was closed
+				// Believe a connection only once the pauses have grown to their longest. An earlier one may have been accepted
+				// just before the ending process closed its port.
+				if pause == goneLast {
 					return false, nil
 				}
 			}
@@ -67,8 +70,8 @@ func (e *Enlistment) lost(id string) {
 	}
 }
 
-// greeted is told that a member has said Hello. If that member was down, the pauses between the attempts to reach it have grown,
-// so this ends them.
+// greeted is told that a member has said Hello. If that member was down, this node waits ever longer between its attempts to
+// reach it. greeted cuts those waits short.
 func (e *Enlistment) greeted(id string) {
 	e.Links.reconnectNow(id)
 	if n := e.member.Node.Load(); n != nil {
@@ -83,6 +86,8 @@ func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, er
 	if n == nil {
 		return node.Orphan{}, nil
 	}
+	// Check at the same time whether the leader is silent and whether its process is gone. Finding it silent cancels the other
+	// check.
 	either, found := context.WithCancel(ctx)
 	defer found()
 	silent := make(chan bool, 1)

@@ -8,6 +8,7 @@ import (
 )
 
 const (
+	// nearPatience is how long a member on a fast network has for an answer.
 	nearPatience = time.Second
 	// farPatience covers a new connection at a round trip of 400 ms: four round trips, a lost SYN and a retransmission.
 	farPatience = 3500 * time.Millisecond
@@ -35,7 +36,8 @@ func (p *Links) noteGreeting(id string, t *wirepb.Timing) {
 	p.greetings[id] = g
 }
 
-// Timing returns the fixed timeouts of another member: those that it was given, or all three for an older release.
+// Timing returns the Raft timeouts that another member's flags have set; the others are zero. A member of an older release
+// reports all three, because it never chooses them itself.
 func (p *Links) Timing(id string) (t node.Timing, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -43,11 +45,14 @@ func (p *Links) Timing(id string) (t node.Timing, known bool) {
 	return g.timing, known
 }
 
-// patience is how long a member has for an answer that takes no work. A far one gets more time, unless it seems dead.
+// patience is how long to wait for a member's answer to a call that takes no work. A distant member gets more time, unless it
+// seems dead.
 func (p *Links) patience(id string) time.Duration {
 	trip, measured := p.roundTrips()[id]
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// A negative round trip means that the member does not answer pings. If it has said Hello lately all the same, it is only
+	// busy.
 	if !measured || trip < 0 && time.Since(p.greetings[id].despiteSilence) < 2*renewEvery {
 		return farPatience
 	}

@@ -39,7 +39,8 @@ func (e *Enlistment) Handler() *Handler { return &Handler{member: e.member, enli
 func (f *Handler) CheckCaller(ctx context.Context) (*node.Node, error) {
 	n := f.member.Node.Load()
 	if n == nil {
-		// A replacement often has the name of the node that is meant, so the message names none.
+		// The call may be meant for a dead node that this empty one replaces. The two often have the same name, so a name in the
+		// message would only confuse.
 		if f.enlist.ClusterID() == "" && f.enlist.checkAddressee(ctx) != nil {
 			return nil, status.Error(codes.Unavailable, "a node with an empty data directory answers at its address")
 		}
@@ -54,14 +55,16 @@ func (f *Handler) CheckCaller(ctx context.Context) (*node.Node, error) {
 	return n, f.enlist.checkAddressee(ctx)
 }
 
-// Hello tells who this node is, what it belongs to and whom it knows. It is how fresh nodes
-// find each other and how members learn of new addresses (RAFT P27).
+// Hello tells who this node is, which cluster it belongs to, and which nodes it knows. It is how fresh nodes, which have no
+// cluster yet, find each other, and how members learn of new addresses (RAFT P27).
 func (f *Handler) Hello(ctx context.Context, request *wirepb.HelloRequest) (*wirepb.HelloResponse, error) {
 	if err := grpc.SetHeader(ctx, metadata.Pairs(processHdr, f.enlist.process)); err != nil {
 		return nil, err
 	}
 	answer := f.enlist.answerHello(ctx, request)
-	return answer, status.FromContextError(ctx.Err()).Err() // a search for a rival that was cut short must not stop the caller
+	// answerHello looks for a rival: another process with the caller's id. If ctx cut that search short, the answer wrongly names
+	// a rival, which would stop the caller. So the call then fails instead.
+	return answer, status.FromContextError(ctx.Err()).Err()
 }
 
 func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloRequest) *wirepb.HelloResponse {
@@ -84,7 +87,7 @@ func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloReque
 		return answer
 	}
 	if ours != "" {
-		if live := e.rival(ctx, caller); live != nil { // named to the caller, who may have to stop
+		if live := e.rival(ctx, caller); live != nil { // tell the caller of its rival, because the caller may have to stop
 			answer.Refused, answer.Nodes = rivalAt(live.GrpcAddr)+": "+rivalHint, []*boardpb.Node{live}
 			return answer
 		}
@@ -179,7 +182,8 @@ func (f *Handler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 		return refusal.New(boardpb.Code_CODE_WRONG_STATE,
 			fmt.Sprintf("this is cluster %s, node %s belongs to cluster %s", ours.ClusterID, request.Node.Name, refusal.Clip(request.ClusterId, 64)),
 			"join that cluster's nodes, or start it with an empty --data-dir to become a new member here")
-	case !sameTiming(request.Timing, e.cfg.Timing) && e.member.NodeByID(request.Node.Id) == nil: // members change their flags one by one
+	// Only a new node must have the same timeouts. Members may differ, because their flags are changed one node at a time.
+	case !sameTiming(request.Timing, e.cfg.Timing) && e.member.NodeByID(request.Node.Id) == nil:
 		return refusal.New(boardpb.Code_CODE_WRONG_STATE, fmt.Sprintf("node %s was given other timeouts than this cluster", request.Node.Name),
 			"start it with "+timingFlags(e.cfg.GivenTiming))
 	}
@@ -254,9 +258,9 @@ func (e *Enlistment) admit(ctx context.Context, n func() *node.Node) func(*wirep
 	}
 }
 
-// announce makes this node's addresses known after a start, and learns those of the others. It says Hello to all of --join and
-// of the address book, and sends one Join, which for a member only updates its record. It returns when the record is right. It
-// fails if the cluster has removed or replaced this node, which nobody would ever call again.
+// announce makes this node's addresses known after a start, and learns those of the others. It says Hello to every address of
+// --join and of the address book, and sends one Join, which for a member only updates its record. It returns when the record is
+// right. It fails if the cluster has removed or replaced this node, because no other node would ever call this one again.
 func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 	defer e.HangUp(false)
 	for {
@@ -330,10 +334,10 @@ func (e *Enlistment) FollowRecord(ctx context.Context, n *node.Node) {
 			before := last[r.Id]
 			last[r.Id] = r
 			switch {
-			case r.Id == e.self.Id || proto.Equal(before, r):
+			case r.Id == e.self.Id || proto.Equal(before, r): // this node itself, or no change
 			case r.Removed:
 				e.book.forget(r.Id)
-			case before == nil || n.Ready() != nil:
+			case before == nil || n.Ready() != nil: // the record may be old, so it only fills a gap in the book
 				e.book.learnSecondHand(r)
 			default:
 				e.book.learn(r)

@@ -25,7 +25,7 @@ const (
 	clusterHeader = "raftboard-cluster"
 	nodeHeader    = "raftboard-node"
 
-	fenceTry = 2 * time.Second // one try: a leader that is cut off must not hold a read for longer
+	fenceTry = 2 * time.Second // for one call of Fence, so that a leader that is cut off holds up a read no longer
 )
 
 // Links holds this node's gRPC connections to the others. Each is made when it is first needed, and again when the address book
@@ -37,7 +37,7 @@ type Links struct {
 	book    *AddressBook
 	wire    *wire.Wire
 
-	// meter counts all connections together. Only that to the leader carries more than a few bytes.
+	// meter measures the traffic of all connections together. Only the connection to the leader carries more than a few bytes.
 	meter transfer.Meter
 
 	roundTrips func() map[string]time.Duration
@@ -125,7 +125,7 @@ func (p *Links) Close() {
 // askPeers implements node.Peers, through which package node calls other nodes.
 type askPeers struct {
 	links *Links
-	own   func(ctx context.Context, leader string) (node.Orphan, error) // what Orphan asks of this node
+	own   func(ctx context.Context, leader string) (node.Orphan, error) // tells whether this node itself has lost the leader
 }
 
 // Peers returns the calls that package node makes to other nodes.
@@ -149,9 +149,11 @@ func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 	return answer.Index, nil
 }
 
-// Digest asks a node for its digest after an entry.
+// Digest asks a node for the checksum that its state had after the log entry at index.
 func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error) {
-	if _, err := a.links.State(ctx, nodeID); err != nil { // an older binary would answer in another node's place
+	// State checks that the right node is at the address. An older binary would answer Digest even if the call is for another
+	// node.
+	if _, err := a.links.State(ctx, nodeID); err != nil {
 		return sum, false, err
 	}
 	peer, err := a.links.to(nodeID)
