@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// credentialTickEvery is the longest time between two ticks while a credential is due to expire. A change of the leader loses
-// the time since the last log entry, so this bounds how much later the credential then ends.
+// credentialTickEvery is the longest time between two ticks while a credential is due to expire. A tick is a log entry that only
+// advances board time. A change of the leader loses the time since the last log entry, so this bounds how much later the
+// credential then ends.
 const credentialTickEvery = time.Minute
 
 // credentialEnds finds out when the next credential expires. Board time moves only with log entries, so without a tick

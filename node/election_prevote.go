@@ -7,8 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// With its safe timeouts, raft would leave a cluster without a leader for seconds after a start or a partition.
-// So the node asks for pre-votes sooner and more often. A pre-vote raises no term, and a voter that has a leader refuses it.
+// Raft gets timeouts that are long enough for any link. With those alone, a cluster would be without a leader for seconds after a
+// start or a partition. So the node asks for pre-votes sooner and more often. A pre-vote raises no term, and a voter that has a
+// leader refuses it.
 
 // campaignPause differs from node to node, so that they do not split the votes.
 func (n *Node) campaignPause() time.Duration {
@@ -28,8 +29,8 @@ func (n *Node) campaignLoop() {
 		if n.raft.State() != raft.Follower || time.Since(n.raft.LastContact()) < n.cfg.Timing.Heartbeat {
 			continue
 		}
-		// Raft has no call for that, but it checks for its leader at once when its heartbeat timeout gets shorter. So the loop
-		// lengthens the timeout by a nanosecond, and sets it back.
+		// Raft has no call that starts a campaign, but it checks for its leader at once when its heartbeat timeout gets shorter.
+		// So the loop lengthens the timeout by a nanosecond, and sets it back.
 		usual := n.raft.ReloadableConfig()
 		longer := usual
 		longer.HeartbeatTimeout++

@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The library replaces a silent leader late. A follower looks only every one to two heartbeat timeouts, and the
-// others refuse its pre-vote until they have looked too. So each follower measures the silence itself, and a leader
-// that a majority has not heard for silentAfter is succeeded like one whose process ended (succession.go).
+// The library replaces a silent leader late. A follower looks only every one to two heartbeat timeouts, and the others refuse its
+// pre-vote until they have looked too. So each follower measures the silence itself. If a majority has not heard the leader for
+// silentAfter, it is replaced in the same way as a leader whose process has ended (succession.go).
 //
 // A leader's heartbeats wait neither for its disk nor for its state machine, and silentAfter (election_timing.go) allows for the
 // links and for its recent pauses. The clocks decide only when an election begins, and Raft's votes decide who wins it.
 
-// askAfter is when a follower asks the other voters. They answer once they reach silentAfter, so the time to
-// connect to them passes meanwhile.
+// askAfter is the silence after which a follower asks the other voters whether they have lost the leader too. They answer only
+// once their own silence reaches silentAfter. So asking a little earlier hides the time that it takes to connect to them.
 func (n *Node) askAfter() time.Duration { return n.silentAfter() - n.patience()/4 }
 
 // listenFor is how long a node must run and hear nothing before it believes a silence. After a pause of its own, the
@@ -33,7 +33,8 @@ type hearing struct {
 	at     time.Time
 	queued bool // a request waits for raft, and holds up the later ones: this node is slow, not its leader
 
-	// If the previous leader soon speaks again, it was replaced too early, and the next one should get more time.
+	// current and previous are the last two leaders. If the previous one soon speaks again, it was replaced too early, and its
+	// silence counts as a pause too, so that the next leader gets more time.
 	current, previous leaderHeard
 	pause             time.Duration
 	pausedAt          time.Time
@@ -44,7 +45,7 @@ type leaderHeard struct {
 	at   time.Time
 }
 
-// note is called for each request of a leader: with queued when it arrives, and without when raft has taken it.
+// note is called twice for each request of a leader: with queued true when it arrives, and with false when raft has taken it.
 func (h *hearing) note(request any, queued bool) {
 	var term uint64
 	switch r := request.(type) {
@@ -94,8 +95,8 @@ func (h *hearing) quiet() time.Duration {
 	return time.Since(h.at)
 }
 
-// LeaderLost tells whether this follower has heard no leader for so long that it would vote for another.
-// Leader goes on naming the old one for some seconds.
+// LeaderLost tells whether this follower has heard no leader for so long that it would vote for another. The method Leader goes on
+// naming the old leader for some seconds after that.
 func (n *Node) LeaderLost() bool {
 	return n.raft.State() != raft.Leader && n.transport.hearing.quiet() >= n.silentAfter()
 }
@@ -119,7 +120,8 @@ func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 		switch slept, quiet := time.Since(began), hearing.quiet(); {
 		case quiet < slept:
 			return false
-		case slept > interval+listen: // this process did not run
+		// This process was paused, so the leader's requests may still be in its sockets. It listens once more.
+		case slept > interval+listen:
 			interval = listen
 		case quiet >= length:
 			return true
@@ -129,7 +131,8 @@ func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 	}
 }
 
-// succeedSilent stands for election if the leader is silent and it is this node's turn. It returns when to look again.
+// succeedSilent stands for election if the leader is silent and this node is the one that should succeed it. It returns how long
+// to wait before the next check.
 func (n *Node) succeedSilent() time.Duration {
 	hearing := &n.transport.hearing
 	suspectAfter := n.askAfter() - n.listenFor()

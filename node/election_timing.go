@@ -45,7 +45,7 @@ func (t Timing) withDefaults() Timing {
 	return t
 }
 
-// nearPatience is the patience that this node would have if no time passed on the network.
+// nearPatience is what patience (below) would be on a network without delay.
 func (n *Node) nearPatience() time.Duration {
 	return cmp.Or(n.given.Heartbeat, min(leastPatience, n.cfg.Timing.Heartbeat))
 }

@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A leader waits up to 2 s for a voter that has caught up. If it is short of space, it takes only one that is ready.
+// A leader that hands over waits up to 2 s for a voter that has caught up. If the leader is short of disk space, it takes only a
+// voter that also reports itself ready.
 
 // Raft refuses every write during a transfer, and left to itself it picks the voter with the longest
 // log, dead or alive. So the leader first finds a successor that answers, while writes go on.
@@ -37,6 +38,7 @@ func (n *Node) StepDown(ctx context.Context, to string) error {
 		return err
 	}
 	if s.Suffrage == raft.Voter {
+		// If the voter does not answer and this node still leads, the refusal below explains the failure better.
 		if err := n.transferToOneOf(ctx, []raft.Server{s}, false); err == nil || n.alive(s.ID) || !n.IsLeader() {
 			return err
 		}
@@ -73,7 +75,8 @@ func (n *Node) transferToOneOf(ctx context.Context, voters []raft.Server, mustBe
 // successor finds the first voter that proves to hold the leader's whole log and calls itself ready.
 // Unless mustBeReady is set, one that is not ready will do when there is no better one.
 func (n *Node) successor(ctx context.Context, voters []raft.Server, mustBeReady bool) (next raft.Server, found bool) {
-	if planted.Bug("M44") && len(voters) > 0 { // the bug: dead or alive
+	// The planted bug takes the first voter, dead or alive.
+	if planted.Bug("M44") && len(voters) > 0 {
 		return voters[0], true
 	}
 	ctx, cancel := context.WithTimeout(ctx, rollCallWait+coldCall*n.transport.trips.farthestVoter())
@@ -102,7 +105,8 @@ func (n *Node) successor(ctx context.Context, voters []raft.Server, mustBeReady 
 
 // offer makes one transfer and waits for the election that it causes.
 func (n *Node) offer(ctx context.Context, to raft.Server) (err error) {
-	n.poll(ctx, func() bool { // raft reports a failed transfer before it accepts the next one
+	// Raft may still be busy with a transfer that it has reported as failed, so the call is repeated until raft accepts it.
+	n.poll(ctx, func() bool {
 		err = n.await(ctx, n.raft.LeadershipTransferToServer(to.ID, to.Address))
 		n.transfer.heard(err)
 		return !errors.Is(err, raft.ErrLeadershipTransferInProgress)

@@ -11,7 +11,7 @@ import (
 // cause an election that mends nothing. So a busy follower answers heartbeats in raft's place, and once a heartbeat
 // is overdue, the leader accepts any other answer of that follower. No guarantee depends on the lease (RAFT P38, P41).
 
-// busyAfter is how long raft may leave a request waiting before the heartbeats behind it are answered in its place.
+// busyAfter is how long raft may leave a request waiting before this node answers the heartbeats behind that request itself.
 const busyAfter = 100 * time.Millisecond
 
 // answerBusy answers a heartbeat of the current term, and reports whether it did. It changes nothing in raft (RAFT P1).
@@ -57,6 +57,7 @@ func (g *guardedTransport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress
 			before, _ = g.contact(id)
 		case <-answered:
 			answered = g.order.nextAnswer()
+			// The follower has now answered a later request in this term, so it is alive.
 			if now, _ := g.contact(id); now.term == req.Term && now.number > before.number {
 				*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
 				return nil

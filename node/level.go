@@ -139,8 +139,9 @@ func checkLevel(cmd *boardpb.Command, cluster *boardpb.ClusterRecord) *boardpb.R
 	return refusal
 }
 
-// warnOfLateHold logs a warning if the cluster is already above Config.MaxLevel, and tells whether it did. The node keeps
-// running, because its binary knows the rules and the cluster needs its vote.
+// warnOfLateHold logs a warning if Config.MaxLevel comes too late to hold the feature level down, because the cluster is already
+// above it. It tells whether it has warned. The node keeps running, because its binary knows the rules and the cluster needs its
+// vote.
 func (n *Node) warnOfLateHold() bool {
 	level := n.fsm.View().Cluster().GetLevel()
 	if level <= n.cfg.MaxLevel {

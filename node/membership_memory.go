@@ -15,8 +15,9 @@ import (
 // size of its volume, and keeps them in that member's record.
 
 const (
-	askCapacityEach = 10 * time.Second      // a member may have restarted with other limits, and volumes fill and grow
-	firstAskAgain   = 10 * time.Millisecond // the pause after a leadership or a level begins; it doubles up to housekeepEach
+	askCapacityEach = 10 * time.Second // a member may have restarted with other limits, and volumes fill and grow
+	// firstAskAgain is the first pause after this node begins to lead, or the level changes. It doubles up to housekeepEach.
+	firstAskAgain = 10 * time.Millisecond
 
 	// Other writers move the free space of a volume all the time. So its record changes only when so many answers in a
 	// row have differed from it in the same direction, each by this fraction and by these bytes.
@@ -43,6 +44,7 @@ func (n *Node) followCapacity() {
 		changed := n.LeaderChanged()
 		before := level
 		level = n.fsm.View().Cluster().GetLevel()
+		// This node writes the records only while it leads, the voters agree on the state's digest, and the level is at least 3.
 		records := n.IsLeader() && n.doubt.Load() == nil && level >= state.Level3
 		if !records || level != before {
 			clear(watches)
@@ -98,7 +100,8 @@ func (n *Node) recordCapacity(id string, watch *capacityWatch) error {
 	if err != nil || told.GetMemoryBytes() == 0 && told.GetVolumeBytes() == 0 {
 		return err
 	}
-	unlock, err := n.lockLevel(ctx) // or this could undo another change of the record
+	// Without the lock, this write could undo another change of the same record.
+	unlock, err := n.lockLevel(ctx)
 	if err != nil {
 		return err
 	}

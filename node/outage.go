@@ -27,11 +27,14 @@ func (n *Node) Outage() *NotDone {
 
 // Unapplied counts the entries that this node had applied before it restarted, and has not applied again.
 func (n *Node) Unapplied() uint64 {
-	before := n.marker.mark.Load().Index // first, because both rise
+	// The mark is the newest entry that this node has ever applied. It is read first, because both numbers rise, and the other
+	// order could count entries that were applied in between.
+	before := n.marker.mark.Load().Index
 	return before - min(before, n.fsm.Applied())
 }
 
-// replay tells whether the node is applying those entries now. It begins when a leader has confirmed them.
+// replay tells whether the node is now applying the entries that Unapplied counts. That begins when a leader has confirmed that
+// they are committed.
 func (n *Node) replay() (applied, goal uint64, replays bool) {
 	goal = n.marker.mark.Load().Index
 	applied = n.fsm.Applied()

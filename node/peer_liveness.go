@@ -23,8 +23,8 @@ func (n *Node) beginRollCall() rollCall {
 	return rollCall{n: n, term: n.raft.CurrentTerm(), after: n.transport.order.number()}
 }
 
-// answered reports whether a peer has acknowledged a request that was sent after the roll call
-// began, is not busy, and holds the leader's log up to an index.
+// answered reports whether a peer, while it was not busy, has acknowledged a request that was sent after the roll call began. The
+// peer must also hold the leader's log up to index.
 func (r rollCall) answered(id raft.ServerID, index uint64) bool {
 	c, _ := r.n.transport.contact(id)
 	return c.term == r.term && c.notBusy > r.after && c.log >= index

@@ -150,7 +150,8 @@ func (n *Node) pingLoop() {
 	every := time.NewTicker(pingAgainAfter)
 	defer every.Stop()
 	for {
-		// Release 0.3.0 takes a ping for a sign of its leader, so none is sent while the followers may be counting its silence.
+		// A node of release 0.3.0 takes any ping for a sign of life from its leader. So a follower sends no pings while the leader
+		// is quiet, or the other followers would not notice that silence.
 		leader, _ := n.Leader()
 		if leader == "" || leader == n.cfg.ID || n.transport.hearing.quiet() < n.nearPatience()/4 {
 			n.transport.pingMembers(n.servers())
@@ -196,7 +197,8 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 	to, first := l.to, len(l.recent) == 0
 	g.running.Go(func() {
 		took, err := g.ping(to)
-		if first && err == nil { // that one included the handshakes
+		// The first ping included the handshakes, so it is measured again.
+		if first && err == nil {
 			took, err = g.ping(to)
 		}
 		g.trips.mu.Lock()

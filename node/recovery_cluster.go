@@ -82,7 +82,8 @@ func (s *Survivor) recoverAt(now time.Time, afterChange func()) (clusterID, oldD
 }
 
 func (s *Survivor) stage(staged *Dir, afterChange func()) error {
-	// This rename fails if the Raft folder is on another volume. The swap would, too, but after the commit.
+	// The staging directory is made inside the Raft folder and then moved out, as a test. That rename fails if the Raft folder is
+	// on another volume. The later swap would fail too, but only after the recovery has committed.
 	probe := filepath.Join(s.dir.path, raftDirName, stagingDir)
 	if err := errors.Join(removeDurably(staged.path), os.MkdirAll(probe, 0o700), platform.Rename(probe, staged.path)); err != nil {
 		return errors.Join(err, os.RemoveAll(probe))

@@ -54,7 +54,8 @@ type historyGuard struct {
 
 // intercept answers a request that raft must not see, and reports whether it did.
 func (g *historyGuard) intercept(rpc *raft.RPC) bool {
-	if planted.Bug("M45") { // the bug: whoever leads is right
+	// The planted bug accepts whatever a leader sends.
+	if planted.Bug("M45") {
 		return false
 	}
 	if g.refusal == nil {
@@ -67,6 +68,8 @@ func (g *historyGuard) intercept(rpc *raft.RPC) bool {
 				return false
 			}
 			g.hear()
+			// refuse sets g.refusal if there is a conflict. Without one, the request may still be turned down once, to make the
+			// leader resend the marked entry.
 			if g.refuse(mark, r.ID, g.appendConflict(mark, r)); g.refusal == nil && g.wantsOverlap(mark, r) {
 				rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: g.n.transport.header(), Term: r.Term, LastLog: mark.Index - 1, NoRetryBackoff: true}, nil)
 				return true
@@ -136,7 +139,8 @@ func (g *historyGuard) appendConflict(mark *commitMark, r *raft.AppendEntriesReq
 		}
 		switch ours := g.stored(e.Index); {
 		case ours == nil:
-		case ours.Term == e.Term && ours.AppendedAt.Equal(e.AppendedAt): // one append; digests find a copy that was altered
+		// Both copies come from the same append. If one was altered since, the comparison of the nodes' digests finds that.
+		case ours.Term == e.Term && ours.AppendedAt.Equal(e.AppendedAt):
 		case ours.Term == e.Term && (ours.Type != e.Type || !bytes.Equal(ours.Data, e.Data)):
 			return fmt.Sprintf("its entry %d has other contents, because term %d had two elections", e.Index, e.Term)
 		case ours.Term != e.Term && g.aboveSnapshots(e.Index):
@@ -175,8 +179,8 @@ func (g *historyGuard) stored(index uint64) *raft.Log {
 	return entry
 }
 
-// aboveSnapshots tells whether this node applied its own entry of that index. Below an installed snapshot its log may
-// still hold entries that never committed.
+// aboveSnapshots tells whether index is above all of this node's snapshots. Only then is it certain that the node applied its own
+// entry of that index. Below an installed snapshot, its log may still hold entries that never committed.
 func (g *historyGuard) aboveSnapshots(index uint64) bool {
 	metas, err := g.n.stores.Snapshots.List()
 	return err == nil && !slices.ContainsFunc(metas, func(m *raft.SnapshotMeta) bool { return m.Index >= index })
@@ -203,8 +207,9 @@ func (g *historyGuard) snapshotConflict(mark *commitMark, r *raft.InstallSnapsho
 	return leadershipConflict(mark, header.Cluster)
 }
 
-// leadershipConflict looks for the marked entry in the history of a later state. That history must have the same
-// leadership, and must have reached the entry's board time before the next one began.
+// leadershipConflict looks for the marked entry in the history of a later state, and describes the conflict if it is missing. That
+// history must list the leadership under which the entry was written, and that leadership must have lasted until the entry's board
+// time.
 func leadershipConflict(mark *commitMark, later *boardpb.ClusterRecord) string {
 	all, ended := later.GetLeaderships(), later.GetTMs()
 	for _, l := range slices.Backward(all) {
@@ -216,6 +221,7 @@ func leadershipConflict(mark *commitMark, later *boardpb.ClusterRecord) string {
 			return ""
 		}
 	}
+	// A state keeps only its last leaderships, so the marked one may have dropped out of the list.
 	forgotten := len(all) >= state.MaxLeaderships && all[0].Term >= mark.Lead.Term
 	if mark.Lead.Term == 0 || forgotten {
 		return ""

@@ -22,7 +22,7 @@ func (t *reportTimer) due() bool {
 	return true
 }
 
-// byteCounter logs now and then how many bytes it was given. Unlike progress, it needs no Node.
+// byteCounter logs now and then how many bytes it was given. Unlike the type progress, it needs no Node.
 type byteCounter struct {
 	log   hclog.Logger
 	doing string

@@ -42,7 +42,8 @@ func OpenSurvivor(path string) (*Survivor, error) {
 	}
 	s := &Survivor{dir: d, Identity: d.Identity()}
 	if err := s.read(); err != nil {
-		// The usual advice is to rejoin with an empty directory. That needs a healthy cluster.
+		// Most errors advise rejoining with an empty directory. That needs a healthy cluster, so the hint is replaced here. The
+		// errors of the first case keep theirs, because it does not depend on a cluster.
 		switch dirErr, is := errors.AsType[*DirError](err); {
 		case !is, errors.Is(err, fsm.ErrNewer), errors.Is(err, os.ErrPermission):
 		case values.IsFailure(err):
@@ -115,7 +116,8 @@ func (s *Survivor) read() (err error) {
 		_ = os.Remove(filepath.Join(s.dir.path, raftDirName, valuesFileName)) // root may just have made it; a node makes its own
 	}()
 	if stores.Values != nil {
-		_ = stores.Values.Trim() // the stopped node's copy makes room for this one, and a lack of room is reported below
+		// Trimming the stopped node's file of large values makes room for the survivor's own. A lack of room is reported below.
+		_ = stores.Values.Trim()
 	}
 	stores.Snapshots = sealedSnapshots{stores.Snapshots}
 	if err := s.beginState(); err != nil {
@@ -151,7 +153,7 @@ func (s *Survivor) read() (err error) {
 	return nil
 }
 
-// undeletableLog lets clearDivergentLog give its verdict without acting on it.
+// undeletableLog ignores deletions. So clearDivergentLog can say whether the log contradicts the snapshot, without clearing it.
 type undeletableLog struct{ raft.LogStore }
 
 func (undeletableLog) DeleteRange(_, _ uint64) error { return nil }

@@ -16,7 +16,8 @@ const (
 	maxFilledEntries = 1024
 )
 
-// fillAppend adds the entries that follow to a full request. Raft takes the follower's next index from the same request.
+// fillAppend adds further entries to a request that has raft's largest number of entries, until it holds upTo bytes. Raft takes
+// the follower's next index from the same request, so it does not send them again.
 func (n *Node) fillAppend(req *raft.AppendEntriesRequest, upTo int) {
 	if !n.opened.Load() {
 		return
@@ -29,7 +30,8 @@ func (n *Node) fillAppend(req *raft.AppendEntriesRequest, upTo int) {
 		}
 		entries, size = append(entries, entry), size+len(entry.Data)
 	}
-	// Another leader's entries get into this log only after the term has risen.
+	// If the term has not risen, the added entries are this leader's own, because another leader's entries get into this log only
+	// after it has.
 	if n.raft.CurrentTerm() == req.Term {
 		req.Entries = entries
 	}
@@ -45,7 +47,7 @@ func (g *guardedTransport) fillFor(id raft.ServerID, req *raft.AppendEntriesRequ
 	}
 }
 
-// adaptFill is told how long a peer took for a request.
+// adaptFill doubles the size to which a peer's appends are filled if it has answered a full one quickly, and otherwise halves it.
 func (g *guardedTransport) adaptFill(id raft.ServerID, req *raft.AppendEntriesRequest, took time.Duration) {
 	if len(req.Entries) < maxAppendEntries {
 		return

@@ -3,7 +3,7 @@ package node
 import "time"
 
 // flyingBytesFor bounds the bytes of the entries that wait for a majority. round is how long the last entry took to commit, and
-// trip is the network's round trip. If the first is far longer, the link or the disk is saturated, and more bytes would only
+// trip is the network's round trip. If round is far longer than trip, the link or the disk is saturated, and more bytes would only
 // delay the lease renewals behind them.
 func flyingBytesFor(round, trip time.Duration) int {
 	if round > 2*trip+maxPending/2 {

@@ -49,6 +49,7 @@ func (s checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	if err != nil {
 		return nil, nil, err
 	}
+	// stored is the CRC that the library has saved. quick is a cheaper one, with which checkedFile checks the second read.
 	stored, quick := crc64.New(crc64.MakeTable(crc64.ECMA)), crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	size, err := io.Copy(io.MultiWriter(stored, quick, &byteCounter{log: s.log, doing: "checking a snapshot"}), file)
 	if err == nil && !bytes.Equal(stored.Sum(nil), meta.CRC) {
@@ -65,7 +66,8 @@ func (s checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	return &meta.SnapshotMeta, &checkedFile{ReadCloser: file, left: size, sum: quick, want: want}, nil
 }
 
-// checkedFile is a snapshot that matched its CRC. It withholds its last bytes unless it has read the same again.
+// checkedFile is a snapshot that matched its CRC when it was opened. If this second read gives other bytes, it fails in place of
+// returning the last of them.
 type checkedFile struct {
 	io.ReadCloser
 	left int64

@@ -33,7 +33,8 @@ func (s steadySnapshots) finishDespiteReaders(id string, err error) error {
 // removeOutdated also finds a snapshot that was half removed, which the library no longer lists.
 // One that is still in use stays until the next time.
 func (s steadySnapshots) removeOutdated() error {
-	folders, err := os.ReadDir(s.dir) // before the list, so that it has no snapshot that came later
+	// The folders are read before the list of snapshots, so that none of them is newer than that list.
+	folders, err := os.ReadDir(s.dir)
 	if err != nil {
 		return err
 	}

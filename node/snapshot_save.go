@@ -36,8 +36,8 @@ func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint6
 	return r, meta.Index, meta.Term, nil
 }
 
-// openStoredSnapshot serves a node that has applied nothing since its start. Its newest snapshot is a backup only
-// if the log holds no later write.
+// openStoredSnapshot opens the newest stored snapshot, for a node that has applied nothing since its start. It refuses if the log
+// holds a later write, because the snapshot would then be an incomplete backup.
 func (n *Node) openStoredSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
 	metas, err := n.stores.Snapshots.List()
 	if err != nil {

@@ -19,18 +19,20 @@ func (n *Node) nextSnapshotBytes(kept []*raft.SnapshotMeta) uint64 {
 	if len(kept) == 0 || then == nil {
 		return now.live
 	}
-	if n.fsm.Applied() < kept[0].Index { // the leader has sent it, and it is being restored
+	// The newest snapshot has come from the leader, and is still being restored.
+	if n.fsm.Applied() < kept[0].Index {
 		return uint64(kept[0].Size)
 	}
 	return now.snapshotBytes(*then, uint64(kept[0].Size))
 }
 
-// snapshotBytes estimates the size of a snapshot of s, given that the earlier state then had one of bytesThen. Beside the live
-// bytes, a snapshot holds records such as leases and events, which are taken to shrink in proportion to the state's memory. Each
-// snapshot corrects the estimate, so a wrong one cannot cause an endless series of snapshots.
+// snapshotBytes estimates the size of a snapshot of s. The parameter then is an earlier state, whose snapshot took bytesThen.
+// Beside the live bytes, a snapshot holds records such as leases and events, which are taken to shrink in proportion to the
+// state's memory. Each snapshot corrects the estimate, so a wrong one cannot cause an endless series of snapshots.
 func (s stateSize) snapshotBytes(then stateSize, bytesThen uint64) uint64 {
 	const mostJobLogs = 256 << 20 // which count neither as live bytes nor as memory
-	// Anything beyond this bound was the second copy of a board that was being forked.
+	// The records are what the last snapshot held beyond the live bytes. They cannot exceed the state's memory plus the logs of
+	// jobs, so any more was the second copy of a board that was being forked.
 	records := min(bytesThen-min(bytesThen, then.live), then.memory+mostJobLogs)
 	if s.memory < then.memory {
 		gone := then.memory - s.memory

@@ -12,8 +12,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// A node needs only its newest snapshot and the log behind that. The older ones guard against damage to it, and a node
-// whose volume gets tight gives them up, because it would otherwise stop for certain.
+// A node needs only its newest snapshot and the log after it. The older snapshots guard against damage to the newest. A node whose
+// volume gets tight gives them up, because it would otherwise stop for certain.
 
 const (
 	fitShare       = 16      // a snapshot begins only if its estimated size and a sixteenth more are free
@@ -56,7 +56,7 @@ func (n *Node) isTight() bool {
 	return known && n.stores.raftDir != "" && free < required+required/2
 }
 
-// passingBytes is what the unfinished and the older snapshots take. A tight node soon has that space back.
+// passingBytes is the space that the unfinished and the older snapshots take. A node that is short of space soon gets it back.
 func (n *Node) passingBytes() uint64 {
 	if n.stores.raftDir == "" {
 		return 0
@@ -86,8 +86,8 @@ func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
 	return free >= needed
 }
 
-// roomToGoOn returns an error that ends a snapshot of snapshotLoop before it fills the volume. The snapshot did fit at its
-// beginning, but other nodes on the volume may have begun theirs at the same time.
+// roomToGoOn returns an error if a snapshot that snapshotLoop is writing must be given up, so that it does not fill the volume.
+// The snapshot did fit at its beginning, but other nodes on the volume may have begun theirs at the same time.
 func (n *Node) roomToGoOn() error {
 	if !n.space.optionalSnapshot.Load() || !n.isTight() {
 		return nil
@@ -102,7 +102,8 @@ func (n *Node) roomToGoOn() error {
 // giveUpSpares frees all that a tight node can do without.
 func (n *Node) giveUpSpares() error {
 	err := n.cutLogBefore(n.keepOneSnapshot())
-	isReplayed := n.Replaying() == nil // until then the file may need all blocks that it had
+	// Until the log is replayed, the file of large values may need all blocks that it had before the restart.
+	isReplayed := n.Replaying() == nil
 	if n.stores.Values != nil && isReplayed {
 		err = errors.Join(err, n.stores.Values.TrimShortGaps())
 	}
@@ -158,7 +159,8 @@ func (n *Node) keepOneSnapshot() uint64 {
 	return oldest
 }
 
-// removeSnapshot first gives it the name of an unfinished one, so that the next start removes what a crash leaves.
+// removeSnapshot first renames the snapshot as if it were unfinished, so that the next start removes whatever a crash leaves of
+// it.
 func (n *Node) removeSnapshot(meta *raft.SnapshotMeta) error {
 	path := filepath.Join(n.stores.snapshotsDir(), meta.ID)
 	if err := platform.Rename(path, path+".tmp"); err != nil {
@@ -206,7 +208,7 @@ func (n *Node) shortTail(index uint64) (entries uint64) {
 	return entries
 }
 
-// relieveFullVolume is for a node that cannot go on without space. It may run while Open does.
+// relieveFullVolume frees space for a node that cannot go on without it. It may be called while Open is still running.
 func (n *Node) relieveFullVolume() {
 	n.measureSpace() // so that new writes do not take what is freed here
 	if n.stores.raftDir == "" {
@@ -214,7 +216,8 @@ func (n *Node) relieveFullVolume() {
 	}
 	_, noReserve := os.Stat(n.stores.reservePath())
 	n.dropReserve()
-	// Until a snapshot has loaded, the node may need an older one. So those go only once the reserve has gone.
+	// Until a snapshot has loaded, the node may need an older one. So before then, older snapshots are removed only if the reserve
+	// file was already gone.
 	if noReserve != nil || n.fsm.Applied() > 0 {
 		n.keepOneSnapshot()
 	}

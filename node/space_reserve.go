@@ -14,8 +14,10 @@ import (
 const (
 	reserveFileName = "reserve"
 	reserveBytes    = 2 * wal.DefaultSegment
-	reserveStep     = 2 << 20            // written in one second where space cannot be allocated, so that the log never waits long for the disk
-	reserveFrom     = wal.DefaultSegment // with fewer live bytes there is no reserve, because a purge would free too little
+	// Where the file system cannot allocate space, the reserve is written in steps of this size, one a second, so that the log
+	// never waits long for the disk.
+	reserveStep = 2 << 20
+	reserveFrom = wal.DefaultSegment // with fewer live bytes there is no reserve, because a purge would free too little
 )
 
 func (s Stores) reservePath() string { return filepath.Join(s.raftDir, reserveFileName) }

@@ -111,15 +111,17 @@ func (k *commitMarker) load(store MarkStore) {
 	k.mark.Store(mark)
 }
 
-// admit stops the node before it applies other entries in the place of committed ones. That happens when its own log
-// lost them, and it was elected.
+// admit tells whether these entries may be applied. It stops the node if they would take the place of committed ones. That happens
+// when the node's own log has lost committed entries, and the node was then elected.
 func (k *commitMarker) admit(logs []*raft.Log) bool {
 	mark := k.mark.Load()
 	for _, l := range logs {
 		if !k.refused && mark.excludes(l.Index, l.Term) && !planted.Bug("M45") {
 			k.refused = true
 			cause := k.n.lostWrites(mark, "its own log", fmt.Sprintf("its entry %d is of term %d", l.Index, l.Term))
-			k.n.loops.Go(func() { k.n.fail(cause) }) // raft must get its answers, and Die may not return
+			// The node fails in the background, because raft must get its answers, and Config.Die, which fail calls, may not
+			// return.
+			k.n.loops.Go(func() { k.n.fail(cause) })
 		}
 	}
 	return !k.refused

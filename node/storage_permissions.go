@@ -36,7 +36,8 @@ func checkAccess(dir string) error {
 
 func tryOpen(path string) error {
 	mode := os.O_RDONLY
-	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" || filepath.Base(path) == markFileName { // the others are replaced, never changed
+	// Only these files are changed in place, and so must be writable. The others are replaced as a whole.
+	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" || filepath.Base(path) == markFileName {
 		mode = os.O_RDWR
 	}
 	f, err := os.OpenFile(path, mode, 0)

@@ -25,7 +25,8 @@ const (
 	largeShrinkShare = 16
 	// The first collection finds the unused Views, and the second the values that only those showed.
 	collectionsToFree = 2
-	// A snapshot that began before the shrink holds the values until it is written, so collections are repeated.
+	// A snapshot that began before the shrink holds the values until it is written, so collections are repeated. A look is one
+	// tick of trimValuesLoop. After a shrink, it goes on for looksAfterShrink looks, and may collect at every looksPerRepeat-th.
 	looksAfterShrink, looksPerRepeat = 60, 3
 )
 

@@ -70,7 +70,8 @@ func (p *Planner) planFor(boardName string, t *boardpb.Trigger) *plan {
 		one = &plan{repeats: planted.Bug("M71") && t.Posted > 0}
 		p.plans[name{boardName, t.Name}] = one
 	}
-	if one.round = p.round; one.trigger != t { // a record never changes in place
+	// A stored trigger is never changed in place, so the same pointer means that the cached times are still right.
+	if one.round = p.round; one.trigger != t {
 		one.trigger, one.nextMs = t, never
 		if one.times, _ = parse(t.Schedule); one.times != nil {
 			one.nextMs = one.times.next(t.Progress.MarkMs)
@@ -87,6 +88,7 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 		return &boardpb.ScheduleDue{Rewind: true}, nowMs
 	case nowMs < p.nextMs:
 		return nil, p.nextMs
+	// The last item has not ended. Only a change of the state can end it, so no time to wake is needed.
 	case v.Board(boardName).Lease(progress.LastItem).Pending():
 		return nil, never
 	case progress.NoRoom && p.triedMs <= nowMs && nowMs < p.triedMs+fullRetryMs:
@@ -106,9 +108,9 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 
 func isAhead(p *boardpb.ScheduleProgress, nowMs int64) bool { return p.MarkMs > nowMs+skewMs }
 
-// handledThrough is the time after which due times still need an item. It differs from the mark only after a wrong clock. The
-// times that were posted before the mark was rewound must not be posted again, so each such span counts as handled, with all
-// before it, once the clock has reached it again.
+// handledThrough is the time after which due times still need an item. It differs from the mark only after a wrong clock.
+// p.Posted lists the spans of due times that were posted before the mark was rewound. They must not be posted again. So once the
+// clock reaches such a span again, all times up to its end count as handled.
 func handledThrough(p *boardpb.ScheduleProgress, nowMs int64) int64 {
 	through := p.MarkMs
 	if isAhead(p, nowMs) {

@@ -29,6 +29,7 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 	}
 	from := handledThrough(p, nowMs)
 	switch oldest := due.next(from); {
+	// Nothing is due yet, so nothing is held up.
 	case oldest > nowMs:
 	case b.Lease(p.LastItem).Pending():
 		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByLastItem, oldest
@@ -36,6 +37,7 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByFullBoard, oldest
 	}
 	for at := due.next(max(from, nowMs)); at != never && len(s.Next) < timesShown; at = due.next(at) {
+		// A time that was already posted under a wrong clock will not be posted again, so its whole span is skipped.
 		if i := slices.IndexFunc(p.Posted, func(span *boardpb.DueSpan) bool { return span.FirstMs <= at && at <= span.LastMs }); i >= 0 {
 			at = p.Posted[i].LastMs
 		} else {

@@ -43,8 +43,8 @@ type calendar struct {
 	zone *time.Location
 }
 
-// nextReading returns the first matching reading after one, or never. It searches four years at a time, because the library
-// looks only five years ahead, and a fifth Monday in February can be 40 away.
+// nextReading returns the first matching reading that is later than after, or never. It searches four years at a time, because the
+// library looks only five years ahead, and a fifth Monday in February can be 40 years away.
 func nextReading(spec *cron.SpecSchedule, after int64) int64 {
 	for step := range int64(11) {
 		if t := spec.Next(time.UnixMilli(after + step*4*365*dayMs).UTC()); !t.IsZero() {
@@ -73,21 +73,23 @@ func (c calendar) period(at int64) (start, end int64) {
 	return from.UnixMilli(), to.UnixMilli()
 }
 
-// next returns the first due time after one. When the clocks go back, a reading that comes twice is due only the first time.
-// When they go forward, a skipped reading is due at the moment of the change. But an expression that matches every hour just
-// follows the clocks, or it would rest for an hour each autumn.
+// next returns the first due time that is later than after. When the clocks go back, a reading that comes twice is due only the
+// first time. When they go forward, a skipped reading is due at the moment of the change. But an expression that matches every
+// hour just follows the clocks, or it would rest for an hour each autumn.
 func (c calendar) next(after int64) int64 {
 	hourly := c.spec.Hour&allHours == allHours
 	start, end := c.period(after)
 	offset := c.offsetMs(after)
 	shown := after + offset
 	if !hourly {
+		// If the clocks have just gone back, start after the last reading that they showed before the change.
 		shown = max(shown, start-1+c.offsetMs(start-1))
 	}
 	for reading := nextReading(c.spec, shown); reading != never; {
 		if reading-offset < end {
 			return max(reading-offset, start)
 		}
+		// The reading lies beyond this period, so go on with the next period and its offset.
 		start, offset = end, c.offsetMs(end)
 		if _, end = c.period(start); hourly {
 			reading = nextReading(c.spec, start-1+offset)

@@ -89,7 +89,8 @@ func (b *budget) bounds(bill []payment, read *history.Op) (least, most float64) 
 	for attempt, total := range paid {
 		least, most = least+confirmed[attempt], most+total
 	}
-	return max(least, applied), min(most, b.sum) // the log tells what became of the calls that got no answer
+	// The log shows what became of the calls that got no answer, so it narrows both bounds.
+	return max(least, applied), min(most, b.sum)
 }
 
 // checkSums is Q18: each read of a budget agrees with what the jobs have paid.

@@ -32,7 +32,8 @@ type queuedItem struct {
 	delayedUntil      int64 // 0 once the delay is certainly over
 	grants            int
 	parked, cancelled bool
-	wasReady          bool // it has an "after", and was ready until a further item matched that
+	// wasReady is for an item with an "after". It says that the item was ready until a new item matched that "after".
+	wasReady bool
 }
 
 // setAside tells whether the item stays out of the queue until somebody retries or unparks it.
@@ -139,16 +140,19 @@ func (q *queueModel) serve(grants []*history.Applied) {
 	}
 }
 
-// follow updates the model for a command on its board, and judges the answer if the command got nothing.
+// follow updates the model for a command on its board, and judges the answer if the command got nothing. taken has the items that
+// the command has selected, if it is a cancel, a retry or an edit.
 func (q *queueModel) follow(r *history.Applied, taken selected) {
 	c, outcome := r.Command, r.Result.Outcome
 	if c.GetWaitCancel() != nil || c.GetLoopClose() != nil {
 		delete(q.waiting, cmp.Or(c.GetLoopClose().GetLoop(), c.Loop))
 	}
 	switch {
+	// A repeated command changes nothing.
 	case r.Result.Replayed:
 	case r.OK():
 		q.apply(r, taken)
+	// The claim was right to get nothing, so there is nothing to judge.
 	case q.endsBatchForRetry(r):
 	case beginsToWait(r):
 		q.waiting[c.Loop] = r
@@ -176,7 +180,8 @@ func patternsOf(s *boardpb.BoardSettings, mode boardpb.Mode) (patterns []string)
 func matchesAny(key string, patterns ...string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		if prefix, _, _ := strings.Cut(pattern, "*"); !strings.HasPrefix(key, prefix) {
-			return false // much quicker, and true of most keys
+			// This test is much quicker than path.Match, and rules out most keys.
+			return false
 		}
 		ok, err := path.Match(pattern, key)
 		return ok && err == nil
@@ -304,6 +309,7 @@ func (q *queueModel) checkNothing(r *history.Applied, now int64) {
 		case len(obstacles) == 0:
 			q.report(r, violation("Q8", "a claim of %s had found nothing at %d, although %s was claimable", pattern, now, it.key))
 			return
+		// The run has met a state only if its obstacle alone kept the item back.
 		case len(obstacles) == 1 && obstacles[0].met != "":
 			met[obstacles[0].met] = true
 		}
@@ -336,6 +342,7 @@ func (q *queueModel) checkGrant(r *history.Applied, granted *queuedItem) {
 		switch {
 		case it == granted && ahead > longBacklog:
 			q.met[BehindBacklog]++
+		// A lower number is more urgent. An item that is less urgent or not claimable is not ahead of the granted one.
 		case it.priority > granted.priority || !q.claimable(it):
 		case it.priority < granted.priority && matchesAny(it.key, next.Pattern) && len(q.obstacles(it, r.Command.Actor.GetPrincipal(), r.T)) == 0:
 			q.report(r, violation("Q10", "%s was granted with priority %d, although %s was claimable with priority %d",

@@ -27,7 +27,8 @@ func WithoutForks(h *history.History) *history.History {
 	for i := range h.Faults {
 		if f := &h.Faults[i]; f.Name == history.Fork {
 			for _, r := range h.Roles {
-				if r.Role != "down" && forked(f, r.Node, r.At) { // the life before may end as the fork begins
+				// A record of going down is skipped, because the node's previous life may end just as the fork begins.
+				if r.Role != "down" && forked(f, r.Node, r.At) {
 					lives[life{r.Node, r.Life}] = true
 				}
 			}
@@ -73,6 +74,7 @@ func forkedAt(h *history.History, f *history.Fault, a *Order) uint64 {
 		if r.Position > 0 || !forked(f, r.Node, r.At) {
 			continue
 		}
+		// Find the first agreed command at or after r's index. The histories differ if it has another index or other content.
 		if at := a.behind(r.Index - 1); at < len(a.Records) && (a.Records[at].Index != r.Index || differs(&a.Records[at], r) != "") {
 			return r.Index
 		}

@@ -63,6 +63,7 @@ func readPositions(h *history.History, read *history.Op, marks []*history.Applie
 			continue
 		}
 		through := r.Command.GetMarkRead().ThroughMessage
+		// If the client got the answer to this mark_read, no earlier position is possible any more.
 		if i, known := slices.BinarySearchFunc(h.Ops, id, func(op history.Op, id uint64) int { return int(op.ID) - int(id) }); known && h.Ops[i].Outcome == history.OK {
 			positions = slices.DeleteFunc(positions, func(p uint64) bool { return p <= through })
 		}

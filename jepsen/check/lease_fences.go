@@ -9,8 +9,8 @@ import (
 // A command that needs a lease names the lease's generation, and the board refuses an old one. That is the fence.
 // This file checks that the fence lets the live holder pass (rule L7), and nobody else (L2).
 
-// guarded returns the live lease that an accepted command names. If the caller does not hold that lease, it reports
-// a violation of the rule checker, and returns nil.
+// guarded returns the live lease that an accepted command names. If the caller does not hold that lease, it reports a violation,
+// and returns nil. checker is the code of the violated rule, and what names the command in the message.
 func (acc *account) guarded(c *boardpb.Command, key string, generation uint64, checker, what string) *Window {
 	s, me := slot{c.Board, key}, c.Actor.GetPrincipal()
 	w := acc.live[s]
@@ -62,7 +62,8 @@ func (acc *account) refused(c *boardpb.Command, r *boardpb.Result) {
 	w := acc.live[slot{c.Board, r.Key}]
 	namesLiveLease := w != nil && w.Generation == r.YourGeneration
 	isItsHolder := namesLiveLease && w.Owner == c.Actor.GetPrincipal() && w.Loop == c.Loop
-	if !isItsHolder { // a fence is right to refuse anybody else
+	// The board is right to refuse anybody but the live holder.
+	if !isItsHolder {
 		return
 	}
 	acc.say("L7", "%s holds generation %d of %s until %d (grace until %d) and was answered %s at %d",

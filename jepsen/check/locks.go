@@ -146,6 +146,7 @@ func (acc *lockAccount) follow(e *boardpb.Event) {
 	switch l := acc.live[path.String()]; {
 	case e.Kind == boardpb.Kind_KIND_LOCK:
 		acc.grant(path, e)
+	// Events other than a lock or an unlock do not matter here.
 	case e.Kind != boardpb.Kind_KIND_UNLOCK:
 	case l == nil || l.grant.Generation != e.Generation:
 		acc.say(e, violation("K1", "generation %d of %q ended at rev %d, and it was not held", e.Generation, path, e.Rev))
@@ -171,6 +172,7 @@ func (acc *lockAccount) grant(path treePath, e *boardpb.Event) {
 		switch overlaps := l.path.overlaps(path); {
 		case overlaps && other:
 			acc.say(e, violation("K1", "%s got %q at rev %d, while %s held %q since rev %d", e.Author, path, e.Rev, l.grant.Author, l.path, l.grant.Rev))
+		// The paths begin with the same text but do not overlap, like src/a and src/ab.
 		case other && (strings.HasPrefix(path.String(), l.path.String()) || strings.HasPrefix(l.path.String(), path.String())):
 			acc.met[LockLookAlike]++
 		}
@@ -206,7 +208,8 @@ func (acc *lockAccount) grantedBefore(rev uint64) {
 					r.Command.Actor.GetPrincipal(), o.Paths, r.Result.Rev, spelled).causedBy(r))
 			case caused(r, l.grant):
 				l.item = item
-			case l.item != item: // the loop now wants it for something else too
+			// The loop has now asked for the same lock for another purpose, so the lock is no longer bound to its item.
+			case l.item != item:
 				l.item = nil
 			}
 		}
@@ -301,12 +304,14 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 	}
 	// N12 is the fault that makes clocks jump or drift.
 	drifts := slices.ContainsFunc(h.Faults, func(f history.Fault) bool { return f.Nemesis == "N12" })
-	heard := map[spot]time.Duration{} // when a watcher was first told of each end, which had happened by then
+	// heard has the time at which a watcher was first told of each lock's end. The lock had certainly ended by then.
+	heard := map[spot]time.Duration{}
 	for _, t := range h.Feed {
 		if t.Event.GetKind() == boardpb.Kind_KIND_UNLOCK && t.At > 0 {
 			heard[spotOf(t.Event)] = min(cmp.Or(heard[spotOf(t.Event)], t.At), t.At)
 		}
 	}
+	// excused tells whether a client may have believed in its lock for too long, by the given time.
 	excused := func(c claim, by time.Duration) bool {
 		if by <= 0 || c.Paused {
 			return true
@@ -332,7 +337,8 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 				break
 			}
 			older := first
-			if second.Generation < first.Generation { // its answer was slow
+			// The later belief can have the older lock, if the answer to its request was slow.
+			if second.Generation < first.Generation {
 				older = second
 			}
 			if first.Client != second.Client && first.path.overlaps(second.path) && !excused(older, overlap) {

@@ -61,7 +61,8 @@ func judgeSchedules(h *history.History, a *Order) (map[State]int, []Finding) {
 		}
 	}
 	for _, s := range c.schedules {
-		if !s.wentOn && s.every < time.Minute { // a run does not wait for a rarer one
+		// A run does not wait for a schedule that is due only once a minute, so such a schedule is not judged.
+		if !s.wentOn && s.every < time.Minute {
 			c.say("Y4", "the schedule %s posted nothing for a time after the heal; its last item is %q", s.name, s.last.GetKey())
 		}
 	}

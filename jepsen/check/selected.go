@@ -87,6 +87,8 @@ func (acc *account) cancel(board string, o *boardpb.CancelItems) {
 func (acc *account) retry(board string, o *boardpb.RetryItems) {
 	items, keys := acc.choose(board, o.Items, boardpb.ItemStatus_ITEM_STATUS_PARKED)
 	for _, it := range items {
+		// A retried done item keeps its count of tries, and only notes how many came before. Any other item starts again from
+		// zero.
 		if it.done {
 			acc.trials.before[it.slot] = acc.trials.tries[it.slot]
 		} else {

@@ -118,6 +118,7 @@ func (o *Order) concludes(claim, repeat *history.Applied) bool {
 	grants, got := o.servedTo[claim.Command.CallId], repeat.Result
 	i := slices.IndexFunc(grants, func(g *history.Applied) bool { return g.Command == claim.Command })
 	if i < 0 {
+		// A lock request that was not served may still succeed as the renewal of locks that its loop holds.
 		return got.Outcome != boardpb.Outcome_OUTCOME_OK || got.Renewed && claim.Command.GetLockPaths() != nil
 	}
 	grant := grants[i].Result
@@ -151,6 +152,8 @@ func confirmed(op *history.Op, offers, done []*history.Applied) (taken []*histor
 			grant := *r
 			grant.Result = &boardpb.Result{Key: r.Result.Key, Generation: r.Result.Generation, Version: r.Result.Version, Rev: offers[i].Result.Rev}
 			taken = append(taken, &grant)
+		// r confirms no offer. It counts, unless it is a second claim after a lapsed offer whose generation the client did not
+		// report.
 		case !lapsed || r.Command.GetClaim() == nil || r.Result.Generation == op.Result.Generation:
 			taken = append(taken, r)
 		}

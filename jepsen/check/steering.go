@@ -40,7 +40,8 @@ func steeringStates() []State {
 		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, terms.HeldByBudget, terms.TookTurns}
 }
 
-// outOfReach tells whether a run could not meet a state, because the cluster stayed below the feature level for it.
+// outOfReach tells whether a run could not meet a state, because the cluster stayed below the feature level for it. Below that
+// level, the board answers a queue rule with "not_active".
 func outOfReach(h *history.History, s State) bool {
 	answered := func(answer string) bool {
 		return slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.QueueSet && op.Result.Answer == answer })
@@ -171,11 +172,13 @@ func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 			if !matchesAny(it.key, after) || slices.Contains(it.after, after) {
 				continue
 			}
+			// The item matches, and holds the last step back until it has ended.
 			if matched = true; !q.done[it.key] && !it.setAside() {
 				return "it comes after " + it.key + ", which has not ended", met
 			}
 		}
 		for _, rule := range q.rules {
+			// Only a rule whose pattern overlaps a wildcard in "after" matters. While its queue is open, more items may come.
 			if !strings.Contains(after, "*") || !matchesAny(after, rule.pattern) && !matchesAny(rule.pattern, after) {
 				continue
 			}

@@ -123,6 +123,7 @@ func (c *stepCheck) judgeCall(op *history.Op) {
 	switch {
 	case ran && wasStored:
 		say("J1", "ran again, although the board had accepted "+before.value)
+	// A call that failed returned nothing to judge.
 	case op.Outcome != history.OK:
 	case ran && !c.accepted[storedStep{op.Result.Value, attempt}]:
 		say("J1", "returned "+op.Result.Value+", which the board never accepted")

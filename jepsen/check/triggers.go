@@ -46,8 +46,8 @@ func (e *evidence) triggers() []Finding {
 	return append(found, Feed(e.History, e.order, e.windows)...)
 }
 
-// Triggers compares what writers were told with the items on the final board (P1 to P5). The agreed order tells it only when
-// each trigger existed. It needs writes whose values are unique and never overwritten.
+// Triggers compares what writers were told with the items on the final board (P1 to P5). It uses the agreed order only to learn
+// during which revs each trigger existed. It needs writes whose values are unique and never overwritten.
 func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
 	if len(h.Finals) == 0 {
 		return nil, []Finding{invalid("nobody read the items of the triggers at the end")}
@@ -55,7 +55,8 @@ func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
 	c := &firingCheck{spans: triggerSpans(h.Run.Board, a), met: map[State]int{}, written: map[string]*boardpb.Entry{},
 		byRef: map[string]*boardpb.Entry{}, leases: map[string]*boardpb.Lease{}, items: map[string][]firedItem{}, postedAt: map[string]uint64{}}
 	for _, f := range h.Finals {
-		if f.Reader == h.Finals[0].Reader { // G4 compares the nodes
+		// One reader's view of the final board is enough. Rule G4 checks that all nodes agree.
+		if f.Reader == h.Finals[0].Reader {
 			c.read(f)
 		}
 	}
@@ -129,9 +130,11 @@ func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 	stored, items := c.written[value], c.items[value]
 	delete(c.items, value)
 	rev, happened := op.Result.Rev, op.Outcome == history.OK
+	// The outcome Info means that the answer was lost.
 	if op.Outcome == history.Info {
 		rev, happened = stored.GetRev(), stored != nil
 	}
+	// owed has the triggers that match the write. Each owes an item only if the write happened.
 	owed := map[string]bool{}
 	for _, s := range c.spans {
 		if !s.covers(key, rev) {
@@ -163,8 +166,8 @@ func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 	}
 }
 
-// judgeInput checks P3: an item names its cause, and its author is whoever added the trigger. The item may have a later
-// rev than its cause, because the work budget of a log entry may have been spent.
+// judgeInput checks P3: an item names its cause, and its author is whoever added the trigger. The item may have a later rev than
+// its cause, because the board does only so much work for one log entry, and leaves the rest to later ones.
 func (c *firingCheck) judgeInput(op *history.Op, cause *boardpb.Entry, item firedItem) {
 	switch in, e := item.input, item.entry; {
 	case in.Ref != versionRef(cause) || in.Key != cause.Key || in.Author != cause.Author:
@@ -193,7 +196,7 @@ func (c *firingCheck) judgeResult(op *history.Op, cause, item *boardpb.Entry) {
 	}
 }
 
-// judgeFeed checks P5: the feed has exactly one post for each item. Feed then checks that each watcher got these events.
+// judgeFeed checks P5: the feed has exactly one post for each item. The function Feed checks that each watcher got these events.
 func (c *firingCheck) judgeFeed(events []*boardpb.Event) {
 	for _, e := range events {
 		if postedByTrigger(c.spans, e) {

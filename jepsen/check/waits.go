@@ -73,6 +73,7 @@ func judgeWaits(h *history.History, a *Order) (map[State]int, []Finding) {
 			c.judgeGrant(r, attemptName{grant.Key, grant.Generation})
 		case r.OK():
 			c.follow(r, a.leases.selected[placeOf(r)].keys)
+		// A repeated command changes nothing.
 		case r.Result.Replayed:
 		case r.Command.GetClaimNext() != nil && r.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT:
 			c.judgeEmptyClaim(r)

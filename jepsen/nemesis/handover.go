@@ -13,6 +13,7 @@ import (
 // handover hangs or kills a follower, and at once has an operator move the leadership and remove nodes. It sends each
 // command only once, because each must work the first time. After each round, new nodes replace the removed ones.
 func handover(ctx context.Context, h *Hand, _ time.Duration) error {
+	// Reserve all nodes, so that no other fault hits them meanwhile. true allows this fault to hurt a majority.
 	free, ok := h.take(h.live(), true)
 	if !ok {
 		return nil
@@ -32,7 +33,8 @@ func handover(ctx context.Context, h *Hand, _ time.Duration) error {
 		if err != nil {
 			return err
 		}
-		if _, err := h.Admin.Status(ctx, true); err != nil { // the client learns who leads, and so avoids the follower
+		// This call tells the admin client which node leads, so that it does not call the follower that is about to fail.
+		if _, err := h.Admin.Status(ctx, true); err != nil {
 			return err
 		}
 		follower := h.others(leader)[0]

@@ -13,6 +13,7 @@ const outageLasts = 30 * time.Second
 // needs a long-distance link meanwhile.
 func outage(ctx context.Context, h *Hand, _ time.Duration) error {
 	nodes := h.live()[:1]
+	// Reserve the node against other faults. false gives up if a majority would then be hurt.
 	free, ok := h.take(nodes, false)
 	if !ok {
 		return nil

@@ -36,6 +36,7 @@ type oldCopy struct {
 // So the rest of the run is one history, which holds those writes only if the keepers have kept them.
 func rollback(ctx context.Context, h *Hand, length time.Duration) error {
 	nodes := h.some(len(h.live()))
+	// Reserve all nodes, so that no other fault hits them meanwhile. true allows this fault to hurt a majority.
 	free, ok := h.take(nodes, true)
 	if !ok {
 		return nil
@@ -46,6 +47,7 @@ func rollback(ctx context.Context, h *Hand, length time.Duration) error {
 	if err := c.missWrites(ctx, length); err != nil {
 		return h.end(f, "", err)
 	}
+	// Record that no majority is left from now until over is called.
 	over := h.deserted("N17", nodes)
 	clients := both(nodes, []int{Clients})
 	err := errors.Join(each(nodes, h.kill), h.shape(clients, Shape{Cut: true}), c.restore())
@@ -106,6 +108,7 @@ func (c *oldCopy) fork(ctx context.Context) error {
 	err := each(forked, c.start)
 	_, leader, leaderless := c.leader(ctx, down*c.Timeout)
 	err = errors.Join(err, leaderless, each(c.keepers, c.start))
+	// Wait until a node has stopped by itself, or the time is up.
 	for began := time.Now(); err == nil && b.died() == nil && time.Since(began) < noticeWithin*c.Timeout; {
 		if !rest(ctx, lookEvery) {
 			break

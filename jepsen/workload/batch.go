@@ -22,6 +22,8 @@ const (
 // on single items. So it takes single items until the first of those faults, and even a short run has that fault.
 func (p *process) takesSeveral() bool {
 	hasFaults := p.crashes || p.pauses || p.fails
+	// p.next is the number of the item at which the worker next crashes, pauses or fails. Only the first fault has so low a
+	// number.
 	firstFaultAhead := hasFaults && p.next <= 2+early
 	plainGRPCWorker := p.web == nil && p.lane == nil && !p.scripted
 	return plainGRPCWorker && !firstFaultAhead && p.dice.IntN(batchOneIn) == 0
@@ -125,7 +127,8 @@ func (p *process) workInSlots(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.work.Step)
 	defer cancel()
 	opts := client.WorkOptions{Pattern: p.claimPattern(), Duration: p.work.Lease, Concurrency: slots, Abort: p.hard.Done()}
-	_ = p.c.Board(p.env.Board).Work(ctx, opts, func(_ context.Context, lease *client.Lease) (client.Done, error) { // it ends with ctx
+	// Work's error is ignored, because the end of ctx is what stops it.
+	_ = p.c.Board(p.env.Board).Work(ctx, opts, func(_ context.Context, lease *client.Lease) (client.Done, error) {
 		p.out.write(p.name, lease.Key(), lease.Generation())
 		return p.doneWith(lease), nil
 	})

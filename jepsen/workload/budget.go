@@ -30,6 +30,7 @@ func (s *script) pay() {
 			}
 		}
 	}
+	// The first round is played to its end even if the load has ended, so that every run has a spent budget.
 	for round := 1.0; s.goesOn(round == 1); round++ {
 		if s.setQueue(budgetOf(15*round)).GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
 			return
@@ -63,8 +64,8 @@ func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 
 func (p *process) isPaid() bool { return p.lane != nil && p.lane.paid }
 
-// spend is the part of a job that costs money. It returns the total to report once more after the attempt has ended.
-// Most jobs of the Go client pay in steps. Some of the green team, and all over HTTP, report totals.
+// spend is the part of a job that costs money. It returns the total to report once more after the attempt has ended. Most jobs
+// over gRPC pay in steps. Some of the green team's jobs, and all jobs over HTTP, report a total instead.
 func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
 	crashesOrResumes := p.crashes || len(lease.Previous()) > 0
 	wantsSteps := crashesOrResumes || !strings.Contains(lease.Key(), "/green/")

@@ -208,6 +208,7 @@ func (h *httpCaller) call(ctx context.Context, r httpRequest) httpAnswer {
 		switch {
 		case a.Code == "unavailable", a.Code == "limit_requests":
 			uncertain = uncertain || a.Proposed == "unknown"
+		// An earlier try may have been applied, so this refusal does not prove that the request failed.
 		case a.Code != "" && r.fresh && uncertain:
 			return noAnswer(true, "an answer was lost, and then: "+a.Message)
 		default:

@@ -85,8 +85,8 @@ func (l *httpLease) heartbeat() httpRequest {
 	return httpRequest{method: http.MethodPost, path: l.route("heartbeat"), fresh: true}
 }
 
-// observe learns from an answer: it gives the lease up if the board says that it has ended, and moves the deadline
-// if a renewal succeeded.
+// observe learns from an answer: it gives the lease up if the board says that it has ended, and moves the deadline if a renewal
+// succeeded. renews says that the request was a renewal.
 func (l *httpLease) observe(a httpAnswer, renews bool) {
 	if slices.Contains([]string{"lease_expired", "stale_lease", "no_lease", "not_holder", "loop_ended"}, a.Code) ||
 		slices.Contains(a.Ended, leaseName{l.Key(), l.Generation()}) {

@@ -58,8 +58,8 @@ func (s *script) fill() {
 	}
 }
 
-// claimUntil claims in the lane until the board gives this reason for granting nothing. It calls before ahead of each
-// try, and hands back any item that it gets.
+// claimUntil claims in the lane until the board gives this reason for granting nothing. It calls the function before at the start
+// of each try, and hands back any item that it gets.
 func (s *script) claimUntil(reason string, before func()) {
 	for s.hard.Err() == nil {
 		if before(); s.openLoop(s.hard) {
@@ -120,7 +120,9 @@ func (s *script) crawl() {
 		late := s.post(&boardpb.Item{Key: prefix + "page-3", Assignee: s.as})
 		s.tryEarly(report)
 		s.finish(late, nil)
-		s.finish(report, finishQueue) // a command whose answer was lost may arrive late, and open the queue again
+		// finishQueue is repeated meanwhile, because an earlier command whose answer was lost may arrive late and open the queue
+		// again.
+		s.finish(report, finishQueue)
 		rest(s.load, time.Second)
 	}
 }
@@ -151,8 +153,8 @@ func (s *script) tryEarly(key string) {
 	}
 }
 
-// drill plays, in a fixed order, the cases that the workers meet only by chance. Each case gets a held item, and
-// tells whether all went as planned. After the load has ended, only the cases that have never gone so are repeated.
+// drill plays, in a fixed order, the cases that the workers meet only by chance. Each case gets a held item, and tells whether all
+// went as planned. After the load has ended, only the cases that have not yet gone as planned are repeated.
 func (s *script) drill() {
 	drills := []struct {
 		play      func(heldLease) bool

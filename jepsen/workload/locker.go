@@ -85,7 +85,9 @@ func (w *locker) drill() {
 	for n, t := range []turn{{forItem: true, end: endComplete}, {forItem: true, end: endCancel}, {end: endForce},
 		{forItem: true, end: endSilent}, {end: endSilent}} {
 		if t.end == endSilent {
-			rest(w.load, time.Second) // leave the others time to lock ".", which nobody gets until the silent locks have expired
+			// Give the other workers time to lock the whole tree ("."). Nobody can lock it while this worker's abandoned locks
+			// wait to expire.
+			rest(w.load, time.Second)
 		}
 		t.paths = []string{fmt.Sprintf("drill/%d/a", n), fmt.Sprintf("drill/%d/b", n)}
 		for !w.take(t) && rest(w.hard, w.pace) {

@@ -123,6 +123,7 @@ func (r *schedulesRun) meddle(ctx context.Context) error {
 	o := r.operator
 	load, cancel := o.env.loading(ctx)
 	defer cancel()
+	// A pause is always followed by a resume, even after the load has ended.
 	for paused := true; load.Err() == nil || !paused; paused = !paused {
 		rest(load, time.Duration(1+o.dice.Int64N(int64(operatorPause))))
 		if err := errors.Join(r.setPaused(ctx, pausedSchedule, paused), o.add(ctx, r.all[o.dice.IntN(len(r.all))])); err != nil {

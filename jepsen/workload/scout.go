@@ -40,7 +40,8 @@ func (s *scout) run(load, hard context.Context, pace time.Duration) {
 		case n < 6:
 			s.write(ctx, s.contested())
 		case n < 8:
-			s.write(ctx, s.finding(), s.contested()) // a conflict must take the finding's item back too
+			// If the contested key conflicts, the whole txn is refused, and no item may be posted for the finding.
+			s.write(ctx, s.finding(), s.contested())
 		default:
 			s.write(ctx, s.finding(), s.part(history.Append, "findings-old/list-0"), s.finding())
 		}

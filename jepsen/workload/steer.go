@@ -65,6 +65,7 @@ func lanes() []*lane {
 // A cluster below feature level 3 gets no steering.
 func (s *staff) steer(working context.Context, workers *sync.WaitGroup) {
 	first := &script{process: &process{staff: s, name: "steerer", c: s.poster, dice: s.env.dice(-3)}}
+	// Wait for feature level 3, below which the board refuses a queue rule. This rule changes nothing.
 	for until := time.Now().Add(levelWithin); first.setQueue(&boardpb.QueueSet{Pattern: items, Paused: new(false)}).GetCode() == boardpb.Code_CODE_NOT_ACTIVE; {
 		if time.Now().After(until) || !rest(s.hard, time.Second/2) {
 			return
@@ -229,7 +230,8 @@ func (s *script) claim(key string, opts client.ClaimOptions) (lease heldLease, r
 	return lease, res
 }
 
-// finish works on an item until it is done. It calls meanwhile, unless that is nil, whenever it did not get the item.
+// finish works on an item until it is done. Whenever a claim does not get the item, it calls the function meanwhile, unless that
+// is nil.
 func (s *script) finish(key string, meanwhile func()) {
 	for s.hard.Err() == nil {
 		lease, res := s.claim(key, client.ClaimOptions{Wait: claimWait})

@@ -64,7 +64,8 @@ func (s steps) Run(ctx context.Context, e Env) error {
 	group.Go(func() { run.retryEnded(working, ctx) })
 	return e.claimants(ctx, s.Workers, func(load context.Context, c *claimant) {
 		w := &stepWorker{claimant: c, run: run}
-		// No lease expires in the grace period after an election, so a short run must go on after its load.
+		// No lease expires in the grace period after an election. So a short run goes on after its load, until enough attempts
+		// have taken over from an expired lease.
 		for ctx.Err() == nil && (load.Err() == nil || run.takeovers.Load() < int64(s.Workers)) {
 			w.attempt(ctx)
 			w.pause(ctx)

@@ -110,6 +110,7 @@ func (w *stepWorker) complete(ctx context.Context, lease *client.Lease) {
 func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int) {
 	switch how {
 	case byFallingSilent:
+		// Only the items with this prefix may be abandoned. Any other item is failed below.
 		if strings.HasPrefix(lease.Key(), silentItemPrefix) {
 			return
 		}

@@ -17,7 +17,8 @@ import (
 // An operator adds and removes further triggers meanwhile, whose items nobody claims.
 type triggers struct {
 	Scouts, Verifiers int
-	Backlog           int // findings from before any trigger; their items should exceed the work budget of one log entry
+	// Backlog is how many findings are written before any trigger exists. Their items should be too many for one log entry.
+	Backlog int
 }
 
 const (
@@ -68,7 +69,8 @@ func (t triggers) Run(ctx context.Context, e Env) error {
 		})
 	})
 	err = e.clients(ctx, "scout", t.Scouts, func(load context.Context, i int, name string, b *client.Board) {
-		(&scout{env: e, name: name, b: b, dice: e.dice(i)}).run(load, ctx, 2*e.pace(t.Scouts)) // half the rate; the verifiers' calls add the rest
+		// The scouts write at half the run's rate, and the verifiers' calls add the rest.
+		(&scout{env: e, name: name, b: b, dice: e.dice(i)}).run(load, ctx, 2*e.pace(t.Scouts))
 	})
 	scoutsDone()
 	group.Wait()
@@ -101,7 +103,8 @@ func (o *triggerOperator) run(load, hard context.Context) error {
 	for _, add := range []*boardpb.TriggerAdd{
 		{Name: "widened", On: "findings/list-0", Post: "audits/widened-"},
 		{Name: "late", On: findings, Post: "audits/late-", Existing: true},
-		{Name: "widened", On: "findings/list-0", Post: "audits/widened-", Existing: true}, // it has fired for some of them by now
+		// The same trigger is widened to existing writes. By now it has fired for some of them, and must not do so again.
+		{Name: "widened", On: "findings/list-0", Post: "audits/widened-", Existing: true},
 	} {
 		pause()
 		if err := o.add(hard, add); err != nil {

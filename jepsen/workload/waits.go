@@ -17,7 +17,8 @@ import (
 // Children are completed, parked, cancelled and retried meanwhile, in a namespace that keeps fewer done items than one parent has.
 type jobWaits struct {
 	Workers int
-	Crowd   int // items that nobody claims; gathering them for a wait should exceed the work budget of one log entry
+	// Crowd is how many items are posted that nobody claims. Gathering them for a wait should be too much work for one log entry.
+	Crowd int
 }
 
 const (
@@ -84,7 +85,8 @@ func (s jobWaits) Run(ctx context.Context, e Env) error {
 		for load.Err() == nil {
 			w.turn(ctx)
 		}
-		run.lastGrant.Store(time.Now().UnixMilli()) // the time under faults does not count
+		// Start the wait for further grants now, because the time under faults must not count against waitsPatience.
+		run.lastGrant.Store(time.Now().UnixMilli())
 		for ctx.Err() == nil && run.expectsGrants() {
 			if !w.turn(ctx) {
 				rest(ctx, time.Second/2)

@@ -17,10 +17,10 @@ const (
 // Name is a time in milliseconds and a serial number. Its text has 18 characters, and sorts in that order.
 type Name struct{ ms, serial int64 }
 
-// process keeps all names of this process in order, whichever client asks for them.
+// process is the one sequence of this process. It keeps all names in order, whichever client asks for them.
 var process sequence
 
-// Reserve returns the first of count names in a row. They sort after all that this process has made.
+// Reserve returns the first of count consecutive names. They sort after all names that this process has made before.
 func Reserve(count int) Name { return process.reserve(time.Now(), count) }
 
 type sequence struct {
@@ -32,7 +32,8 @@ func (s *sequence) reserve(now time.Time, count int) Name {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ms := now.UnixMilli(); ms > s.next.ms {
-		// A random start keeps processes apart. It lies in the lower half, which leaves room to count on.
+		// A random first serial number keeps the names of different processes apart. It lies in the lower half of the range, which
+		// leaves room to count upwards.
 		s.next = Name{ms, rand.Int64N(1 << (partDigits*digitBits - 1))}
 	}
 	first := s.next
@@ -56,7 +57,8 @@ func (n Name) String() string {
 	return string(text)
 }
 
-// Keys gives the key of each item of a list whose first name is n.
+// Keys returns a function that gives the key of each item of a list. The first item gets the name n, and the others the names
+// after it.
 func (n Name) Keys(queue string) func(index int) string {
 	return func(index int) string { return queue + "/" + n.Plus(index).String() }
 }

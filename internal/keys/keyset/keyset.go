@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-const pageKeys = 4095 // with the leading 0, the ends of a page fill 16 KiB
+// pageKeys is the number of keys in a page. With its leading 0, page.ends then fills exactly 16 KiB.
+const pageKeys = 4095
 
 // Set numbers distinct strings from 0, in the order in which they were added. The zero value is empty.
 // A page holds at most 4 GiB, so the caller must refuse strings of more than 1 MiB, or 4 GiB in all.
@@ -16,6 +17,7 @@ type Set struct {
 	seed  maphash.Seed
 }
 
+// A page holds the text of its keys back to back. Key i lies between ends[i] and ends[i+1].
 type page struct {
 	text strings.Builder
 	ends []uint32
@@ -41,6 +43,7 @@ func (s *Set) Find(key string) (number int, found bool) {
 
 // Add keeps a copy of a key unless the set has it, and returns its number.
 func (s *Set) Add(key string) (number int, added bool) {
+	// When the hash table is two thirds full, it is rebuilt at twice the size.
 	if 3*s.count >= 2*len(s.slots) {
 		s.slots, s.seed = make([]uint32, max(8, 2*len(s.slots))), maphash.MakeSeed()
 		for i := range s.count {
@@ -55,7 +58,8 @@ func (s *Set) Add(key string) (number int, added bool) {
 		s.pages = append(s.pages, &page{ends: make([]uint32, 1, min(s.count, pageKeys)+1)})
 	}
 	p := s.pages[len(s.pages)-1]
-	if n := len(s.pages); n > 1 && len(p.ends) == 1 { // a page is about as large as the last, and growing bit by bit would waste a fifth
+	// A new page will be about as large as the one before, so it gets that size at once. Growing bit by bit would waste a fifth.
+	if n := len(s.pages); n > 1 && len(p.ends) == 1 {
 		p.text.Grow(s.pages[n-2].text.Len())
 	}
 	p.text.WriteString(key)

@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// Branch derives the idempotency key for a named part of a request. A part may take any number of
-// commands, each with the Next of the key before, so two parts need separate chains of keys. An
-// empty key stays empty.
+// Branch derives the idempotency key for a named part of a request. A part may take any number of commands, and each command's key
+// is Next of the key before. So two parts need separate chains of keys. An empty key stays empty.
 func Branch(key, part string) string {
 	if key == "" {
 		return ""
 	}
+	// A numbered key keeps its number, and only its series (its lane) changes. Next explains why.
 	if m := laneKey.FindStringSubmatch(key); m != nil {
 		return fmt.Sprintf("lane:%.12x:%s", sha256.Sum256([]byte(m[1]+"\x00"+part)), m[2])
 	}

@@ -13,8 +13,8 @@ var laneKey = lazyregexp.New(`^(lane:[0-9a-f]{24}):([0-9a-f]{12})$`)
 // Next derives the idempotency key for a request's next command, so that a retry gets the same
 // answers in the same order. An empty key stays empty.
 //
-// A lane is a series of numbered keys, which takes constant room on the board. A key of a lane
-// leads to the same number in another lane, so derived keys take constant room too.
+// A lane is a series of numbered keys. The board remembers only the newest key of each lane, so a lane takes constant room. For a
+// key of a lane, Next returns the same number in another lane, so derived keys take constant room too.
 func Next(key string) string {
 	if key == "" {
 		return ""

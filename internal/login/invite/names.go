@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// Uncertified returns the hosts of addresses that are in the certificate of none of the nodes that answer. It does not dial
-// the addresses, which may work only from elsewhere. The error is ErrUnreachable if no node showed a certificate.
+// Uncertified returns those hosts in addresses that no answering node has in its certificate. It dials only nodes, because the
+// addresses may work only from elsewhere. The error is ErrUnreachable if no node showed a certificate.
 func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (hosts []string, err error) {
 	dial = dial.orOfClient()
 	for _, addr := range addresses {
@@ -18,7 +18,8 @@ func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (h
 			hosts = append(hosts, host)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWithin/2) // one connection instead of two
+	// answerWithin allows for two connections in a row, and this needs only one.
+	ctx, cancel := context.WithTimeout(ctx, answerWithin/2)
 	defer cancel()
 	shown := make(chan *x509.Certificate, len(nodes))
 	for _, addr := range nodes {

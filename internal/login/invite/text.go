@@ -34,11 +34,11 @@ func (k Kind) source() string {
 const (
 	version       = 1
 	checksumBytes = 4
-	// MaxBytes bounds the text of a string. That of seven nodes with long names takes under 3,000.
+	// MaxBytes bounds the length of an invitation string. A string for seven nodes with long names has under 3,000 bytes.
 	MaxBytes = 16 << 10
 )
 
-// Invitation is what a string says.
+// Invitation is the content of a join string or login string. Pin is the hash of the certificate of the cluster's authority.
 type Invitation struct {
 	Kind      Kind
 	Cluster   string   // its name; may be empty
@@ -143,8 +143,8 @@ func wrongBeginning(text string, want Kind) error {
 	return fmt.Errorf("this is no %s string, or its beginning is cut off: give all that %s printed, from %s on", want, want.source(), want.prefix())
 }
 
-// nextPiece matches more of a string after a space or a line break, which a message may have
-// escaped. It is too long to be an ordinary word.
+// nextPiece matches the continuation of a wrapped string after a space or a line break, which a message may have escaped. It takes
+// at least 16 characters, so that an ordinary word does not match.
 const nextPiece = `(?:(?:\s|\\[nrt])+[\w-]{16,})`
 
 // secrets is a constant: strings and tokens, and any run of base64 too long for a name, which may
@@ -162,7 +162,8 @@ func Redact(message string) string {
 	})
 }
 
-// looksRandom tells base64 from a long key or a digest, which a message should keep.
+// looksRandom tells base64 apart from a long key or a digest, which a message should keep. In base64, capitals and small letters
+// each make up at least a fifth of the text.
 func looksRandom(text string) bool {
 	share := func(is func(rune) bool) bool {
 		return len(strings.Map(func(r rune) rune {

@@ -39,7 +39,9 @@ const (
 type Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
 func (d Dialer) orOfClient() Dialer {
-	if d == nil { // there is no second try, so a proxy that intercepts TLS must not overtake a far node
+	// The direct connection gets a long head start. There is no second try, so a proxy that intercepts TLS must not win the race
+	// against a far node.
+	if d == nil {
 		return (&egress.Dialer{HeadStart: egress.LongHeadStart}).Dial
 	}
 	return d
@@ -107,7 +109,8 @@ type unverifiedError string
 
 func (e unverifiedError) Error() string { return string(e) }
 
-// askOne asks twice. The first answer could be anybody's, so only the certificate with the pinned hash is taken from it.
+// askOne asks one node twice for its authorities. The first connection is not verified, so its answer could be anybody's, and only
+// the certificate with the pinned hash is taken from it. That certificate then verifies the second connection.
 func (i Invitation) askOne(ctx context.Context, addr string, dial Dialer) ([]byte, error) {
 	unverified, err := authorities(ctx, addr, dial, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
 	if err != nil {
@@ -130,6 +133,7 @@ func authorities(ctx context.Context, addr string, dial Dialer, config *tls.Conf
 		return err
 	})
 	switch status.Code(err) {
+	// The code is Unknown for an error that is not gRPC's, such as the cause that Call returns.
 	case codes.OK, codes.Unknown:
 		return bundle, err
 	case codes.Unimplemented:

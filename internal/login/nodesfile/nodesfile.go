@@ -19,10 +19,12 @@ type Nodes struct {
 	ClusterID string   `json:"cluster_id"`
 	Endpoints []string `json:"endpoints"` // in the order in which to try them
 	URLs      []string `json:"urls"`
-	// Configured are the endpoints that the worker was given. It has learned the others, so they must be of its cluster.
+	// Configured are the endpoints that the worker was given. It has learned the other endpoints from the cluster, so a client
+	// must check that the nodes there belong to ClusterID.
 	Configured []string `json:"configured_endpoints"`
 
-	// These are all values of RAFTBOARD_ENDPOINTS and RAFTBOARD_URL that jobs have got. A job that sets another may mean another cluster.
+	// These are all values of RAFTBOARD_ENDPOINTS and RAFTBOARD_URL that the worker has given to its jobs. A job that sets another
+	// value may mean another cluster, so the file does not apply to it.
 	InheritedEndpoints []string `json:"inherited_endpoints"`
 	InheritedURLs      []string `json:"inherited_urls"`
 }

@@ -44,7 +44,8 @@ type AddressSaver struct {
 	looked bool         // Save has had an answer
 }
 
-// NewAddressSaver takes the calls that ask the cluster for its endpoints and its URLs.
+// NewAddressSaver takes the calls that ask the cluster for its endpoints and its URLs. With local, endpoints may answer from one
+// node's own list of members.
 func NewAddressSaver(used Profile, endpoints func(ctx context.Context, local bool) ([]string, error), urls func(context.Context) []string) *AddressSaver {
 	return &AddressSaver{used: used, endpoints: endpoints, urls: urls, wake: make(chan struct{}, 1), saved: 1}
 }
@@ -67,7 +68,8 @@ func (s *AddressSaver) Run(ctx context.Context) {
 	for retry := time.Second; ; {
 		select {
 		case <-s.wake:
-			if s.looked && s.heard.Load() <= s.saved { // a short command has asked already
+			// Save has already seen this list, as it has when a short command calls it before Run.
+			if s.looked && s.heard.Load() <= s.saved {
 				again = time.After(followEvery)
 				continue
 			}
@@ -89,6 +91,7 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, 3*followWithin)
 	defer cancel()
+	// Each of the three calls below gets followWithin, after which this timer cancels ctx.
 	step := time.AfterFunc(followWithin, cancel)
 	defer step.Stop()
 	heard := max(s.heard.Load(), s.saved)
@@ -106,7 +109,8 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 		return true
 	}
 	step.Reset(followWithin)
-	// One node's list may be out of date, as that of a removed node is.
+	// The first answer was one node's own list, which may be out of date, as that of a removed node is. So ask the cluster before
+	// storing it.
 	if endpoints, err = s.endpoints(ctx, false); err != nil || len(endpoints) == 0 {
 		return false
 	}

@@ -16,7 +16,7 @@ const PinVariable = "RAFTBOARD_PROFILE_PIN"
 // ErrReplaced means that a profile's name has gone to another cluster.
 var ErrReplaced = errors.New("now holds the login of another cluster")
 
-// Pin names the profile together with its cluster, because a later login may give the name alone to another one.
+// Pin returns NAME@CLUSTER_ID. The name alone is not enough, because a later login may reuse it for another cluster.
 func (p Profile) Pin() string {
 	if p.ClusterID == "" {
 		return p.Name
@@ -71,7 +71,7 @@ func (p Profile) FollowToken() (func() (string, error), error) {
 	})
 }
 
-// FollowTLS does the same for a configuration that fresh makes from the profile's authorities.
+// FollowTLS is like FollowToken, but for the TLS configuration that fresh makes from the profile's authorities.
 func (p Profile) FollowTLS(fresh func() (*tls.Config, error)) (func() (*tls.Config, error), error) {
 	current, err := follow(p, fresh)
 	return func() (*tls.Config, error) {
@@ -80,6 +80,8 @@ func (p Profile) FollowTLS(fresh func() (*tls.Config, error)) (func() (*tls.Conf
 	}, err
 }
 
+// follow returns a function that calls read each time. If that fails, or the profile now belongs to another cluster, the function
+// returns the last good value. Only the error of the first read is reported.
 func follow[T any](p Profile, read func() (T, error)) (func() (T, error), error) {
 	checked := func() (T, error) {
 		value, err := read()

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// IsLocalTrial recognizes the endpoints of raftboard dev, whose scripts must go on working after a login.
+// IsLocalTrial tells whether all endpoints are on this machine and none is the profile's. They then probably mean `raftboard dev`.
+// Callers do not use the profile for them, so that scripts for that server go on working after a login.
 func (p Profile) IsLocalTrial(endpoints []string) bool {
 	return !slices.ContainsFunc(endpoints, func(addr string) bool { return !IsLoopback(addr) || slices.Contains(p.Endpoints, addr) })
 }

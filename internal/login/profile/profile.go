@@ -152,20 +152,23 @@ func (p Profile) Trusts(caFile string) bool {
 // Foreign tells whether a file holds authorities, and none of the profile's. While an authority is replaced, the files of
 // one cluster differ but overlap.
 func (p Profile) Foreign(caFile string) bool {
-	given, _ := certs.Read(caFile) // whoever uses the file reports that
+	// Whoever uses the file reports it if it cannot be read.
+	given, _ := certs.Read(caFile)
 	return len(given) > 0 && !slices.ContainsFunc(given, func(c *x509.Certificate) bool { return p.hasAuthority(sha256.Sum256(c.Raw)) })
 }
 
 func (p Profile) hasAuthority(hash [sha256.Size]byte) bool {
-	own, _ := certs.Read(p.CAFile()) // Check reports that
+	// Check reports a file that cannot be read.
+	own, _ := certs.Read(p.CAFile())
 	return slices.ContainsFunc(own, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == hash })
 }
 
-// CheckLoginVariable refuses a profile that nobody named if RAFTBOARD_LOGIN is for another cluster.
-// The Python client would use that other cluster, so the two would disagree.
+// CheckLoginVariable is for a profile that is used only because it is the current one. It refuses the profile if RAFTBOARD_LOGIN
+// holds a login string for another cluster. The Python client would use that other cluster, so the two would disagree.
 func (p Profile) CheckLoginVariable() error {
 	login, unfit := invite.Parse(os.Getenv("RAFTBOARD_LOGIN"), invite.Login)
-	token, _ := ReadTokenFile(p.TokenFile()) // the string of this login may pin an authority that was replaced since
+	// A string with the profile's own token is accepted, although it may pin an authority that has been replaced since.
+	token, _ := ReadTokenFile(p.TokenFile())
 	if unfit != nil || login.Token == token {
 		return nil
 	}

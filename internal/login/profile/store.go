@@ -57,8 +57,8 @@ func (s Store) locate(name string) (Profile, error) {
 	return Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}, nil
 }
 
-// locateExactly is locate, but refuses a name that the disk takes for that of another profile, as
-// one that ignores case may. A login or logout must not touch that profile's files.
+// locateExactly is like locate, but refuses a name that the disk takes for another profile's name, as a disk that ignores case may
+// do. A login or logout must not touch that other profile's files.
 func (s Store) locateExactly(name string) (Profile, error) {
 	p, err := s.locate(name)
 	if err != nil {
@@ -147,7 +147,8 @@ func (s Store) Save(p Profile, authorities []byte, token string) (Profile, error
 		return p, err
 	}
 	_ = os.Chmod(p.Dir, 0o700) // it may have existed; some file systems have no modes
-	// In this order, no reader takes the token or the authority of one cluster for those of another.
+	// If the profile held a login to another cluster, its token is emptied first. The settings follow, and the new token comes
+	// last. In this order, no reader takes the token or the authority of one cluster for those of another.
 	if _, missing := os.Stat(p.TokenFile()); missing == nil && p.CheckCluster() != nil {
 		if err := replaceFile(p.TokenFile(), nil); err != nil {
 			return p, err
@@ -179,8 +180,8 @@ func (s Store) Use(name string) error {
 	return nil
 }
 
-// Remove deletes a profile, even a damaged one. If it was current, no profile is: the next command must not go to a
-// cluster that the user did not choose.
+// Remove deletes a profile, even a damaged one. If it was the current profile, no other takes its place: the next command must not
+// go to a cluster that the user did not choose.
 func (s Store) Remove(name string) error {
 	p, err := s.locateExactly(name)
 	if err != nil {

@@ -23,6 +23,7 @@ func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 	if err != nil {
 		return nil, err
 	}
+	// ErrNotActive means that the cluster is below feature level 4. Then only the read position is stored.
 	if err = store(ctx, b, marks); errors.Is(err, client.ErrNotActive) && len(marks.Messages) > 0 {
 		marks = &boardpb.MarkRead{ThroughMessage: marks.ThroughMessage}
 		err = store(ctx, b, marks)
@@ -33,6 +34,8 @@ func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 	return marks, nil
 }
 
+// find works out what to mark. The read position moves over the shown messages up to the first unread one that was not shown. The
+// shown messages after that are listed singly.
 func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
 	marks, skipped, paged := &boardpb.MarkRead{}, false, false
 	for inbox.Limit = pageRows; len(shown) > 0; {
@@ -40,7 +43,8 @@ func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 		if err != nil {
 			return nil, err
 		}
-		if !paged { // later pages have no further attempts that matter
+		// The marks apply to the attempts that the first page lists. Later pages have no further attempts that matter.
+		if !paged {
 			marks.Job, marks.Held, paged = page.Job, page.Held, true
 		}
 		var number uint64

@@ -11,8 +11,8 @@ type List struct {
 	All         bool
 }
 
-// Parse reads a name as a mention is read. A key has a slash, and keeps its capitals. One slash at its start is dropped,
-// so that a key of a single segment can be told from a name.
+// Parse sorts recipients into names and keys. A name is read like a mention: a leading @ is dropped, and case is ignored. A key
+// has a slash, and keeps its capitals. One slash at its start is dropped, so that /plan can mean the key plan and not a name.
 func Parse(to []string) (l List) {
 	for _, one := range to {
 		switch one = strings.TrimPrefix(strings.TrimSpace(one), "@"); {

@@ -21,13 +21,13 @@ func fenceTags() []string {
 // quoting tag (its "<" becomes "&lt;"). Stored bytes are not changed.
 func JSON(value []byte) string { return harmless(value, document) }
 
-// Line does the same to text that is no JSON document.
+// Line escapes the same characters and tags as JSON, in plain text. It escapes line breaks too.
 func Line(s string) string { return harmless([]byte(s), oneLine) }
 
-// Lines does the same to text whose line breaks are kept.
+// Lines is like Line, but keeps line breaks.
 func Lines(s string) string { return harmless([]byte(s), manyLines) }
 
-// File does the same to the text of a file, and keeps its tabs too.
+// File is like Lines, but keeps tabs too.
 func File(s string) string { return harmless([]byte(s), fileText) }
 
 // form is what kind of text is made harmless.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Face is the set of calls through which a model reaches a board.
+// Face is the interface through which a model reaches a board: a set of tools, or shell commands.
 type Face int
 
 // The faces.
@@ -16,7 +16,7 @@ const (
 	CLI                  // shell commands
 )
 
-// MemoryTool is the single tool that stands for all mem_ tools, with their name as its command.
+// MemoryTool is the single tool that stands for all mem_ tools. Its argument command says which of them is meant.
 const MemoryTool = "shared_memory"
 
 // ParseFace reads the name of a face.

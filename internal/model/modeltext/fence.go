@@ -26,8 +26,8 @@ func tagged(heading, escaped string) string {
 // triggeredInput is a constant: how the input of a triggered item begins. An input that imitates it only gets less trust.
 var triggeredInput = lazyregexp.New(`^\{"ref":"[^"]*","key":"[^"]*","author":"[^"]*","trigger":"[^"]*","event":"(\w+)","depth":\d+`)
 
-// FenceItem encloses the details of an item that the model holds. An ordinary input is the model's task. That of a
-// triggered item quotes an agent who never gave the model any work.
+// FenceItem quotes the details of an item that the model holds, and says how far to trust them. An ordinary input is the model's
+// task. But if a trigger posted the item, its input quotes an agent who never gave the model any work.
 func FenceItem(input []byte, details string) string {
 	match := triggeredInput.FindSubmatch(input)
 	if match == nil {

@@ -9,7 +9,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Hits words the answer of a search, with as many hits as fit.
+// Hits writes the answer of a search for a model, with as many hits as fit.
 func Hits(q *wirepb.FindQuery, found *wirepb.FindAnswer) string {
 	var leftOut string
 	if len(found.GetLeftOut()) > 0 {

@@ -8,7 +8,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Message shows a range of a message's bytes, or the first limit of them.
+// Message shows the bytes of a message between from and to. If they exceed limit or do not fit in an answer, it shows the first
+// part and says how to get the rest.
 func Message(row *wirepb.ProjectRow, from, to, limit int) string {
 	m := row.Message
 	head := fmt.Sprintf("- msg:%d by %s, %s, %d bytes%s", m.Sequence, m.Author.GetId(), minute(m.WallMs), len(m.Content), Mark(row.Mark))

@@ -54,8 +54,8 @@ func Prompt(face Face, board string, settings *boardpb.BoardSettings, offered ..
 	return text
 }
 
-// promptLine is one line of the prompt. A call stands in backticks, and capitals mark what the
-// model fills in.
+// promptLine is one line of the prompt, worded for shell commands (cli) and for tools. It is left out unless possible is true. A
+// call stands in backticks, and capitals mark what the model fills in.
 type promptLine struct {
 	possible   bool
 	cli, tools string
@@ -120,6 +120,7 @@ func (b layout) example(mode boardpb.Mode, placeholder string) string {
 	switch i := slices.IndexFunc(namespaces, func(ns *boardpb.Namespace) bool { return ns.GetMode() == mode }); {
 	case i >= 0 && len(namespaces[i].GetPattern()) <= longestExample:
 		return namespaces[i].GetPattern()
+	// The pattern is too long, or the settings are not known.
 	case i >= 0, b.settings == nil:
 		return placeholder
 	}
@@ -137,7 +138,7 @@ func (b layout) ownKey() string {
 	return strings.NewReplacer("**", "NAME", "*", "NAME").Replace(pattern)
 }
 
-// customs says who sets the method, and where agreements belong.
+// customs returns the prompt's line on who decides how the agents work together, and where they record agreements.
 func (b layout) customs() string {
 	declares := func(key string) bool {
 		return b.has(boardpb.Surface_SURFACE_KV) &&

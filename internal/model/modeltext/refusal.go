@@ -28,9 +28,10 @@ func Outcome(r *boardpb.Result) string {
 	return strings.ToLower(strings.TrimPrefix(r.GetOutcome().String(), "OUTCOME_"))
 }
 
-// Refusal words any result but ok for a model. It ends with the tool to call next. Only the status
-// line that ends every answer about files comes after that.
+// Refusal explains to a model any result that is not ok. The text ends with the tool to call next. If the answer is about files,
+// its usual status line follows that.
 func Refusal(call Call, r *boardpb.Result) string {
+	// foreign is text that others may have written, so it is quoted below. In the two cases, the board's message is such a text.
 	message, foreign := r.GetMessage(), r.GetReason()
 	switch {
 	case r.GetField() == "hook" && r.GetCode() == boardpb.Code_CODE_FORBIDDEN: // a hook may quote a file
@@ -61,6 +62,8 @@ func Refusal(call Call, r *boardpb.Result) string {
 
 // advice is the next step, within the tools that this model has.
 func (c Call) advice(r *boardpb.Result) string {
+	// wordTool names a tool as this model knows it. It also sets lacksTool if the advice names a tool that the model does not
+	// have.
 	lacksTool := false
 	wordTool := func(tool string) string {
 		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool)

@@ -16,8 +16,8 @@ const MaxAnswer = 28_000
 // noteBytes is room for the line that says how to get the rest of an answer.
 const noteBytes = 500
 
-// Fit calls render with a smaller and smaller size, such as a number of rows, until its text fits in an answer
-// or the size is least. Only the text can tell, because escaping makes some characters six times as long.
+// Fit calls render with a smaller and smaller size, such as a number of rows, until the text fits in an answer or the size is down
+// to least. The size cannot be computed in advance, because escaping makes some characters six times as long.
 func Fit(size, least int, render func(size int) (string, error)) (string, error) {
 	for {
 		text, err := render(size)
@@ -34,8 +34,8 @@ func Shrink(size, least int, render func(size int) string) string {
 	return text
 }
 
-// FirstRows shortens a text with one quoted block to the rows that fit in an answer with a note, and at most so many.
-// Each row begins with start, which begins with a line break. It returns how many rows it kept, and of how many.
+// FirstRows shortens a text with one quoted block. It keeps the first rows that fit in an answer together with a note, but no more
+// than most. Each row begins with the string start, whose first character is a line break. all is the number of rows before.
 func FirstRows(text, start string, most int) (short string, kept, all int) {
 	blocks := bodies(text)
 	if len(blocks) == 0 {
@@ -53,7 +53,7 @@ func FirstRows(text, start string, most int) (short string, kept, all int) {
 	return text[:end] + text[to:], kept, len(rows) - 1
 }
 
-// SkipRows leaves out the first rows of such a text.
+// SkipRows leaves out the first skip rows of a text that has the form which FirstRows takes.
 func SkipRows(text, start string, skip int) string {
 	blocks := bodies(text)
 	if len(blocks) == 0 {
@@ -88,6 +88,7 @@ func Clip(tool, text string) string {
 	}
 	const room, mark = MaxAnswer - noteBytes, "\n[cut here]"
 	spans, short := bodies(text), text
+	// each is how many bytes one block may keep. It shrinks until the text fits.
 	for each := room; len(short) > room && each > 0; each = each * 7 / 8 {
 		short = text
 		for _, s := range slices.Backward(spans) {

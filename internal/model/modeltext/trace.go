@@ -15,7 +15,7 @@ const namedSources = 4
 // Ref spells a stored ref as the tools show it.
 func Ref(stored string) string { return strings.TrimPrefix(stored, "kv:") }
 
-// Mark is what follows the ref of a record that is or may be wrong, or "". It holds an agent's
+// Mark returns the warning that follows the ref of a record which is or may be wrong, or "". The warning may hold an agent's
 // reason, so the caller must quote it.
 func Mark(m *boardpb.Mark) string {
 	switch {

@@ -17,8 +17,8 @@ const maxLookups = 16
 // package.
 var longWord = lazyregexp.New(`\w(?:[\w./:@-]*\w)?`)
 
-// refShape is a constant: a version of a key, which gives both as groups, or of a file or phase, or
-// a message.
+// refShape is a constant: it matches KEY@VERSION, file:ID@VERSION, phase:ID@VERSION and msg:NUMBER. Only the first form fills the
+// two groups, with the key and the version.
 var refShape = lazyregexp.New(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
 
 // AppendAgain tells a model how to add citations to an appended item. It must reword the content,

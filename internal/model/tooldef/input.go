@@ -142,6 +142,7 @@ func (s *schema) convertText(name, text string, raw json.RawMessage) (json.RawMe
 
 func (s *schema) convertNumber(name, text string) (json.RawMessage, error) {
 	var n float64
+	// A text that is no number may be a duration such as "2m". That is accepted for an argument in seconds.
 	if text == "null" || json.Unmarshal([]byte(text), &n) != nil {
 		d, err := time.ParseDuration(text)
 		if n = d.Seconds(); err != nil || !strings.Contains(s.Description, "seconds") {
@@ -194,7 +195,8 @@ func (s *schema) isFiller(value, converted json.RawMessage) bool {
 	case s.Type != "array" || string(converted) == "[]":
 		return false
 	}
-	// A list of blanks, such as [""], is a filler even if it fits. But "0" may be a key.
+	// A list of blanks, such as [""], is a filler even if it fits the schema. But a list with "0" is kept, because "0" may be a
+	// key.
 	return Blank(converted) && !bytes.Contains(converted, []byte(`"0"`))
 }
 

@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The tools that some prompts are written for. They stand for the mem_ tools.
+// Some prompts are written for tools with these names. Translate turns their calls into calls of the mem_ tools.
 const (
 	SharedMemory = "shared_memory"
 	SwarmWait    = "swarm_wait"

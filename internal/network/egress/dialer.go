@@ -49,6 +49,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	defer cancel()
 	headStart := cmp.Or(d.HeadStart, usualHeadStart)
 	reached, known := d.reached.LoadOrStore(addr, false)
+	// The direct connection gets a long head start if it worked last time, and none if it was tried without success.
 	if reached.(bool) {
 		headStart = LongHeadStart
 	} else if known {
@@ -59,6 +60,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	var tunnel <-chan attempt
 	var redial <-chan time.Time
 	failure := &Error{proxy: via, addr: addr}
+	// Go on until one way has succeeded or both have failed. tunnel is nil until the proxy has been asked.
 	for failure.direct == nil || failure.tunnel == nil {
 		select {
 		case <-askProxy:
@@ -94,8 +96,8 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return nil, failure
 }
 
-// openDirectly goes on after the proxy has won. Some proxies grant every tunnel and then block or intercept it, so the
-// next Dial must know that there is a direct way.
+// openDirectly records whether addr can be reached directly. It goes on even after the proxy has won the race. Some proxies grant
+// every tunnel and then block or intercept it, so the next Dial must know that there is a direct way.
 func (d *Dialer) openDirectly(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), raceTime)
 	defer cancel()

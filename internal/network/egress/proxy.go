@@ -46,7 +46,8 @@ func proxyFor(addr string) *proxy {
 	if value == "" || host == "" || net.ParseIP(host).IsUnspecified() {
 		return nil
 	}
-	// The library only matches NO_PROXY and loopback here, because it would ignore a malformed proxy without a word.
+	// The library gets a dummy proxy, and only decides whether NO_PROXY or a loopback address rules the proxy out. It does not
+	// parse the real value, because it would silently ignore a malformed one.
 	rules := httpproxy.Config{HTTPSProxy: "proxy", NoProxy: "localhost," + cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))}
 	if applies, _ := rules.ProxyFunc()(&url.URL{Scheme: "https", Host: addr}); applies == nil {
 		return nil
@@ -93,6 +94,7 @@ func (p *proxy) tunnel(ctx context.Context, addr string, open func(context.Conte
 	if p.credentials != "" {
 		request.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(p.credentials)))
 	}
+	// The end of ctx closes the connection. keep cancels that, and returns false if it is too late.
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	if err = request.Write(conn); err == nil {
 		err = readAnswer(conn)

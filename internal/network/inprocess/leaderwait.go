@@ -16,7 +16,7 @@ func WithLeaderWait(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, leaderWaitKey{}, time.Now().Add(d))
 }
 
-// LeaderWait is how much of a wait fits into that limit, which does not apply to a Patient call.
+// LeaderWait shortens wait to what is left of the limit that WithLeaderWait has set. The limit does not apply to a Patient call.
 func LeaderWait(ctx context.Context, wait time.Duration) time.Duration {
 	if until, limited := ctx.Value(leaderWaitKey{}).(time.Time); limited && ctx.Value(patientKey{}) == nil {
 		return min(wait, max(time.Until(until), time.Millisecond)) // zero often stands for a default
@@ -24,5 +24,5 @@ func LeaderWait(ctx context.Context, wait time.Duration) time.Duration {
 	return wait
 }
 
-// MayPause tells whether a pause before another try fits into that limit.
+// MayPause tells whether a pause before another try fits into the limit that WithLeaderWait has set.
 func MayPause(ctx context.Context, pause time.Duration) bool { return LeaderWait(ctx, pause) == pause }

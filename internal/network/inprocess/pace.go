@@ -44,7 +44,8 @@ func Pace(ctx context.Context, call func() *boardpb.Result) *boardpb.Result {
 	case !inRequest:
 		return call()
 	case first:
-		// A second call of this request may have overtaken the first one, and taken its turn.
+		// The first call does not wait, unless it is refused and the request has made a second call meanwhile. That call may have
+		// overtaken this one and used up the limit.
 		if res := call(); res.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || calls.Load() == 1 {
 			return res
 		}

@@ -13,7 +13,7 @@ const (
 	unrecognizedName = tls.AlertError(112) // what a server sends that has no certificate for a hello
 )
 
-// ErrOther is what both ends make of a refused handshake.
+// ErrOther is the error that both the client and the node report for a refused handshake.
 var ErrOther = errors.New("the node does not belong to the client's cluster, so it got no credential")
 
 // Demand returns a copy of config whose handshakes fail at the nodes of other clusters.

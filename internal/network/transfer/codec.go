@@ -31,6 +31,7 @@ func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	whole := slices.Grow((*p.Buffer)[:0], data.Len())[:data.Len()]
 	data.CopyTo(whole)
 	*p.Buffer = whole
+	// If the message consists of only that field, Data points into the buffer, without another copy.
 	if field, kind, tag := protowire.ConsumeTag(whole); field == p.Field && kind == protowire.BytesType {
 		if value, n := protowire.ConsumeBytes(whole[tag:]); tag+n == len(whole) {
 			*p.Data = value
@@ -47,7 +48,9 @@ type Encoder struct{ buffers sync.Pool }
 // Encode returns a buffer that comes back to the Encoder when gRPC has sent it.
 func (e *Encoder) Encode(m proto.Message) (mem.Buffer, error) {
 	size := proto.Size(m)
-	if mem.IsBelowBufferPoolingThreshold(size) { // the heartbeats for a caller who does not read must not hold a block each
+	// Small messages get no pooled buffer. Otherwise each heartbeat that waits for a caller who does not read would hold a large
+	// one.
+	if mem.IsBelowBufferPoolingThreshold(size) {
 		encoded, err := proto.Marshal(m)
 		return mem.SliceBuffer(encoded), err
 	}

@@ -24,7 +24,9 @@ func Excuse(ctx context.Context) {
 	until := time.Now().Add(Step)
 	for c := elasticOf(ctx); c != nil; c = elasticOf(c.Context) {
 		c.mu.Lock()
-		if more := min(Step, until.Sub(c.excused)); more > 0 && c.timer.Stop() { // calls that share ctx excuse the same time
+		// Several calls may share ctx. c.excused is the time up to which one of them has extended it, so that no time is added
+		// twice.
+		if more := min(Step, until.Sub(c.excused)); more > 0 && c.timer.Stop() {
 			c.deadline, c.excused = c.deadline.Add(more), until
 			c.timer.Reset(time.Until(c.deadline))
 		}
@@ -102,5 +104,5 @@ func (c *elastic) Deadline() (time.Time, bool) {
 	return c.deadline, true
 }
 
-// AfterFunc spares each context below this one a goroutine.
+// AfterFunc lets package context watch c without a goroutine for each context that is derived from it.
 func (c *elastic) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.inner, f) }

@@ -50,7 +50,8 @@ func (h *Hasher) Add(data []byte) {
 	}
 }
 
-// State returns at once. Its result waits for the state of the hash after the data so far, in any goroutine.
+// State returns at once. The function that it returns waits until the data added so far is hashed, and gives the state of the hash
+// at that point. Any goroutine may call that function.
 func (h *Hasher) State() func() ([]byte, error) {
 	var state []byte
 	var err error

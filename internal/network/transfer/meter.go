@@ -38,7 +38,8 @@ type Call struct {
 
 // Begin notes a request of so many bytes. End must follow.
 func (m *Meter) Begin(size int) Call {
-	// The requests before this one may be in the socket already, and still have to cross the link.
+	// start is the count of moved bytes from which this call's traffic is measured. It is set back by all unanswered requests,
+	// because those may be in the socket already, and still have to cross the link.
 	return Call{meter: m, began: time.Now(), size: int64(size), start: m.moved.Load() - m.unanswered.Add(int64(size))}
 }
 
@@ -59,6 +60,8 @@ func (c Call) Progressing(timeout time.Duration, alive bool) bool {
 		rate = LeastRate
 	}
 	m, age := c.meter, c.Age()
+	// Three things must hold: the link has carried much, those bytes explain the call's age at LeastRate, and the other side has
+	// not been silent for longer than one unconfirmed piece may take.
 	return c.Crowded() && age < timeout+timeFor(m.moved.Load()-c.start, LeastRate) &&
 		min(age, m.Quiet()) < timeout+timeFor(min(m.unanswered.Load(), confirmedBytes), rate)
 }
@@ -78,7 +81,7 @@ func (m *Meter) Quiet() time.Duration {
 	return time.Since(time.Time{})
 }
 
-// Discount takes bytes out of the count that belong to no call.
+// Discount subtracts bytes that belong to no call from the count.
 func (m *Meter) Discount(bytes int) { m.moved.Add(-int64(bytes)) }
 
 // Under returns credentials whose connections the meter counts. A dialer could not do that, because gRPC sets the

@@ -58,13 +58,14 @@ func (f *Flow) Close() {
 	w.underWay -= f.sent - f.confirmed
 }
 
-// Next says how many of the bytes that are left to send now. After 0, wait for a confirmation.
+// Next says how many bytes to send now, given how many are left. If it returns 0, wait for a confirmation.
 func (f *Flow) Next(left int64) int64 {
 	w := f.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	share := (smallestWindow + w.extra) / w.flows
-	// Each flow may have one piece under way, so that one which hangs does not stop the others.
+	// A flow waits if it has used up its share, or if the whole window is full. But it may always have one piece under way, so
+	// that a flow which hangs does not stop the others.
 	if own := f.sent - f.confirmed; own >= share || own > 0 && w.underWay >= smallestWindow+w.extra {
 		return 0
 	}
@@ -80,7 +81,8 @@ func (f *Flow) Confirm(offset int64) {
 	w := f.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	inUse := w.underWay // many small files prove nothing about a larger window
+	// The window grows only while a good part of it is in use, because many small files prove nothing about a larger window.
+	inUse := w.underWay
 	for ; len(f.pieces) > 0 && f.pieces[0].end <= offset; f.pieces = f.pieces[1:] {
 		took, bytes := max(time.Since(f.pieces[0].sentAt), 1), f.pieces[0].end-f.confirmed
 		f.confirmed, w.underWay = f.confirmed+bytes, w.underWay-bytes

@@ -34,9 +34,9 @@ func EndedChild() int {
 // Reap removes a child from the process table, if it has ended.
 func Reap(pid int) { _, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil) }
 
-// onlyZombies tells whether all members of a group have ended. Linux counts them as members until they are reaped, which the
-// first process of a container may never do. g.member remembers a process that was running, which saves the search through /proc
-// for as long as it runs.
+// onlyZombies tells whether all members of a process group have ended. Linux counts them as members until they are reaped, which
+// the first process of a container may never do. g.member is the last member that was found running. While it still runs, no
+// search through /proc is needed.
 func (g *Group) onlyZombies() bool {
 	group := strconv.Itoa(g.Cmd.Process.Pid)
 	if _, runs := memberState(g.member, group); runs {
@@ -55,6 +55,8 @@ func (g *Group) onlyZombies() bool {
 	return found
 }
 
+// memberState tells whether a process is in the group, and whether it is a member that has not ended. Its stat fields begin with
+// the state (Z is a zombie), the parent and the group.
 func memberState(pid, group string) (member, runs bool) {
 	fields := statOf(pid)
 	member = len(fields) > 2 && fields[2] == group

@@ -37,6 +37,7 @@ type lossyConn struct {
 
 func (c *lossyConn) Write(b []byte) (int, error) {
 	if !c.asked.Load() {
+		// The connection has lost packets, and data is piling up: ask for BBR, once.
 		if info, err := c.info(); err == nil && info.Total_retrans > 0 && int(info.Notsent_bytes)+len(b) >= backlogBytes {
 			c.asked.Store(true)
 			if err := c.control(func(fd int) error { return unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "bbr") }); err != nil {

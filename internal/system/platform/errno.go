@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// IsErrno is errors.Is for any of some errors of the system. On Windows, names such as syscall.ECONNREFUSED
-// compile, but stand for numbers that no call returns.
+// IsErrno tells whether err is one of the given system errors. errors.Is alone is not enough: on Windows, names such as
+// syscall.ECONNREFUSED compile, but stand for numbers that no call returns.
 func IsErrno(err error, anyOf ...syscall.Errno) bool {
 	is := func(errno syscall.Errno) bool { return errors.Is(err, errno) }
 	return slices.ContainsFunc(anyOf, func(errno syscall.Errno) bool {

@@ -23,7 +23,8 @@ func Inherit(f *os.File, path string) error {
 	if err != nil {
 		return err
 	}
-	// The old mode goes only with the old group: it must not open a key to another one.
+	// The old mode is copied only if the old owner and group could be set. Otherwise the mode might let another group read a
+	// private key.
 	if err = f.Chown(owner(model)); err == nil && model.Mode().IsRegular() {
 		err = f.Chmod(model.Mode().Perm())
 	}
@@ -56,6 +57,7 @@ func GiveToDirectoryOwner(dir, name string) error {
 		case err != nil, walkErr != nil:
 			return errors.Join(err, walkErr)
 		}
+		// Only root's own files change hands, and no file that has another hard link.
 		if stat := info.Sys().(*syscall.Stat_t); stat.Uid == 0 && (info.IsDir() || stat.Nlink == 1) {
 			return unlessForbidden(root.Lchown(path, uid, gid))
 		}

@@ -7,5 +7,5 @@ import "os"
 func Inherit(*os.File, string) error            { return nil }
 func GiveToDirectoryOwner(string, string) error { return nil }
 
-// IsPrivate is for the temporary directory, of which each user has their own on Windows.
+// IsPrivate is always true. It is asked about files in the temporary directory, and on Windows each user has their own.
 func IsPrivate(os.FileInfo) bool { return true }

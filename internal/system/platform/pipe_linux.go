@@ -17,6 +17,7 @@ func AwaitDrained(writeEnd syscall.Conn) error {
 			if unread, err = unix.IoctlGetInt(int(fd), unix.TIOCINQ); unread == 0 {
 				return
 			}
+			// Sleep in ppoll, which returns early if the reader closes its end.
 			timeout := unix.NsecToTimespec(int64(pause))
 			if hungUp, _ := unix.Ppoll([]unix.PollFd{{Fd: int32(fd)}}, &timeout, nil); hungUp > 0 {
 				err = syscall.EPIPE

@@ -16,7 +16,7 @@ func OwnGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }
 
-// OwnSession keeps the console, because Terminate needs it.
+// OwnSession is the same as OwnGroup here. The command must keep the console, because Terminate sends Ctrl-Break through it.
 func OwnSession() *syscall.SysProcAttr { return OwnGroup() }
 
 // InForeground is always true, because a console has no background jobs.

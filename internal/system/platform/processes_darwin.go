@@ -30,7 +30,7 @@ func processOf(info *unix.KinfoProc) (_ Process, found bool) {
 		err == nil && id > 0 && info.Proc.P_stat != zombie
 }
 
-// environmentOf has the arguments in front of the variables.
+// environmentOf returns the process's arguments, followed by its environment variables, separated by NUL bytes.
 func environmentOf(id int) []byte {
 	entries, _ := unix.SysctlRaw("kern.procargs2", id)
 	return entries

@@ -27,7 +27,8 @@ func Processes() (all []Process) {
 func FindProcess(id int) (_ Process, found bool) {
 	const state, parent, group, session, threads, began = 0, 1, 2, 3, 17, 19
 	fields := statOf(strconv.Itoa(id))
-	if len(fields) <= began || fields[state] == "Z" && fields[threads] == "1" { // other threads can outlive the first
+	// The state Z describes only the first thread. The process has ended only if no other thread is left.
+	if len(fields) <= began || fields[state] == "Z" && fields[threads] == "1" {
 		return Process{}, false
 	}
 	number := func(field int) uint64 {

@@ -6,6 +6,7 @@ import "time"
 // been moved with Add. Go's monotonic clock and its timers leave that time out.
 func SleptSince(t time.Time) time.Duration {
 	now := time.Now()
+	// Round(0) drops the monotonic reading, so the first difference is by the wall clock, and the second by the monotonic clock.
 	return slept(now.Round(0).Sub(t)-now.Sub(t), sleptSinceBoot)
 }
 

@@ -16,8 +16,8 @@ type WholeFile struct {
 	Mode fs.FileMode // before the umask; 0 means 0600
 	Fill func(*os.File) error
 
-	// Temp is where the file is written, by default under a random name beside Path. A file with a single writer
-	// should have a fixed one, so that the next write removes what a crash has left.
+	// Temp is the path at which the file is written, by default a random name beside Path. A file with a single writer should have
+	// a fixed Temp, so that the next write removes what a crash has left.
 	Temp string
 	// Check may read the closed file and refuse it.
 	Check func(temp string) error
@@ -29,7 +29,8 @@ type WholeFile struct {
 func (w WholeFile) Write() error {
 	dir := filepath.Dir(w.Path)
 	temp := cmp.Or(w.Temp, TempBeside(w.Path))
-	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // another user may have left it
+	// A file from an earlier write is removed and not reused, because it may belong to another user.
+	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	f, err := createRemovable(temp, cmp.Or(w.Mode, 0o600))

@@ -70,6 +70,8 @@ func (s *space) allocate(length int64) extent {
 	return extent{g.offset, length}
 }
 
+// free adds a gap, and joins it with its neighbours. A joined gap counts as not returned, since a part of it may still have
+// blocks.
 func (s *space) free(g gap) {
 	if before, found := first(s.byOffset.Descend, g.extent); found && before.end() == g.offset {
 		s.remove(before)
@@ -86,7 +88,8 @@ func (s *space) free(g gap) {
 	}
 }
 
-// takeUnreturned allocates up to limit whole gaps of at least a length whose blocks the file still has, the longest first.
+// takeUnreturned takes gaps out of the free space, the longest first, and at most limit of them. It takes only gaps of at least
+// length bytes whose blocks have not been given back to the file system.
 func (s *space) takeUnreturned(length int64, limit int) (gaps []gap) {
 	s.byLength.Reverse(func(g gap) bool {
 		if g.length < length {

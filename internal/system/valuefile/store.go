@@ -30,7 +30,7 @@ type File interface {
 type Store struct {
 	// Failed is told of the first failure, before the call that met it panics. It may be nil.
 	Failed func(error)
-	// Full is asked to make room when a write finds the volume full, which is then tried again. It may be nil.
+	// Full is called to make room when a write finds the volume full. The write is then tried again. It may be nil.
 	Full func()
 	// Everything is for tests: the Store takes values of any length, and writes each at once.
 	Everything bool
@@ -68,8 +68,8 @@ func Open(path string) (*Store, error) {
 	return s, nil
 }
 
-// Close leaves the file where it is. A later Put or Read panics with a values.Failure, of which Failed is not told.
-// It takes nil.
+// Close leaves the file where it is. A later Put or Read panics with a values.Failure, of which Failed is not told. Closing a nil
+// Store does nothing.
 func (s *Store) Close() error {
 	if s == nil {
 		return nil
@@ -127,6 +127,7 @@ func (s *Store) write(value []byte) (place extent, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	place = s.space.allocate(int64(len(value)))
+	// Values that follow each other in the file are collected in s.pending, and written together.
 	follows := place.offset == s.pendingEnd()
 	if !follows || len(s.pending) >= bufferBytes {
 		err = s.flush()

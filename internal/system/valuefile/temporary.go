@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// Temporary returns a Store in a new file of a directory, which goes when the Store is closed.
+// Temporary returns a Store in a new file in dir. The file is removed at the latest when the Store is closed.
 func Temporary(dir string) (*Store, error) {
 	file, err := os.CreateTemp(dir, "raftboard-values-*.tmp")
 	if err != nil {

@@ -40,8 +40,9 @@ func (s *Store) shorten() (bool, error) {
 	return true, s.file.Truncate(s.size)
 }
 
-// TrimShortGaps gives back the gaps that Trim finds too short, as a purge of one board leaves between the values of another.
-// That splits the file into many pieces, so it is for a volume that is nearly full. Each call does a bounded part.
+// TrimShortGaps gives back the gaps that are too short for Trim. A purge of one board leaves such gaps between the values of
+// another. Freeing them splits the file into many pieces, so it is for a volume that is nearly full. Each call does a bounded
+// part.
 func (s *Store) TrimShortGaps() (err error) {
 	for round := 0; round < shortGapRounds && err == nil; round++ {
 		err = s.punchGaps(leastShortHole)
@@ -55,7 +56,8 @@ func (s *Store) punchGaps(leastLength int64) (err error) {
 		return nil
 	}
 	s.mu.Lock()
-	gaps := s.space.takeUnreturned(leastLength, holesPerTrim) // so that no value gets there meanwhile
+	// The gaps leave the free space while their holes are punched, so that no new value is put there meanwhile.
+	gaps := s.space.takeUnreturned(leastLength, holesPerTrim)
 	s.mu.Unlock()
 	for _, g := range gaps {
 		for at := g.offset; at < g.end() && err == nil; {
@@ -78,6 +80,7 @@ func (s *Store) reclaim() {
 	if s.Full != nil {
 		s.Full()
 	}
+	// A collection frees the space of the values that nobody refers to any more.
 	runtime.GC()
 	time.Sleep(cleanupTime)
 	_ = s.Trim() // the next write tells whether it has helped

@@ -42,7 +42,8 @@ func Programs(t testing.TB, names ...string) {
 	}
 }
 
-// That skips the test unless it has found what it looked for itself, such as "a console".
+// That skips the test unless found is true. The test has done the looking itself, and what names the missing thing, such as "a
+// console".
 func That(t testing.TB, found bool, what string) {
 	t.Helper()
 	if !found {

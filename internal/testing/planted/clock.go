@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// strobeEvery is how long the wall clock stays in one place while it strobes.
+// A strobing wall clock jumps back and forth between two offsets. strobeEvery is how long it keeps each of them.
 const strobeEvery = 200 * time.Millisecond
 
 // watched is a small file that the test harness changes while this process runs.
@@ -103,7 +103,7 @@ func Wall(real func() time.Time) func() time.Time {
 	}
 }
 
-// WallMs is this machine's wall clock for a bug that reads it where no clock may be read.
+// WallMs reads this machine's wall clock. It is for a planted bug that reads the time in code which must not depend on a clock.
 func WallMs() int64 { return Wall(time.Now)().UnixMilli() }
 
 // Mono is a monotonic clock with the drift that is set at the moment. A new drift changes its rate,

@@ -23,7 +23,7 @@ func Error(string) error { return nil }
 func Wall(real func() time.Time) func() time.Time         { return real }
 func Mono(real func() time.Duration) func() time.Duration { return real }
 
-// WallMs is this machine's wall clock for a bug that reads it where no clock may be read.
+// WallMs reads the wall clock for a planted bug in code which must not depend on a clock. This build returns 0.
 func WallMs() int64 { return 0 }
 
 // Jumbled returns a list in the random order of a map. This build leaves it as it is.

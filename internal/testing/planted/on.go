@@ -48,6 +48,7 @@ type Setting struct {
 
 // Set plants s in this process, in place of what the environment says, until Reset.
 func Set(s Setting) {
+	// Use up the Once, so that the environment is not read later.
 	process.once.Do(func() {})
 	bugs, points := map[string]bool{}, map[string]*point{}
 	for _, name := range s.Bugs {

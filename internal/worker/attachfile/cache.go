@@ -94,7 +94,9 @@ func (c *Cache) makeRoom(size uint64) bool {
 			return false
 		}
 		victim := idle[0]
-		if used+size <= limit { // many small files must not push out a large one
+		// Only the number of files is at its limit. The smallest file of the older half is dropped, so that many small files do
+		// not push out a large one.
+		if used+size <= limit {
 			victim = slices.MinFunc(idle[:(len(idle)+1)/2], func(a, b *entry) int { return cmp.Compare(a.size, b.size) })
 		}
 		used -= victim.size
@@ -121,8 +123,8 @@ func (c *Cache) Clear() {
 	}
 }
 
-// namelessCopy copies a file to one that is open but already removed, so that it goes with the process.
-// It returns nil if that fails, which only costs another download.
+// namelessCopy copies a file to one that is open but already removed, so that its space is freed when the process ends. It returns
+// nil if that fails, which only costs another download.
 func namelessCopy(from *os.File) *os.File {
 	temp, err := os.OpenRoot(os.TempDir()) // on Windows, only a file that a Root has opened can be removed while it is open
 	if err != nil {

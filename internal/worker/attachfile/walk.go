@@ -41,7 +41,8 @@ func (f File) Open() (*os.File, error) {
 	return root.OpenFile(f.below, readNow, 0)
 }
 
-// HiddenPart is the path of the hidden file or folder in which a walk has found the file, or "". What the user has named does not count.
+// HiddenPart returns the path of the first hidden folder or file on the way to this file, or "". Only the part below the directory
+// that was given to Walk counts, because the user has chosen that directory.
 func (f File) HiddenPart() string {
 	hidden := f.dir
 	for _, name := range strings.Split(filepath.ToSlash(f.below), "/") {
@@ -78,7 +79,8 @@ type walker struct {
 	links   int
 }
 
-// visit adds a file, or those of a directory. Above are the directories that lead to it.
+// visit adds a file, or the files of a directory. above lists the directories that lead to it, so that a link to one of them is
+// noticed.
 func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
 	shown := f.Path
 	if w.top == "" && f.Name != "" { // the path of a job's directory tells its user nothing

@@ -14,11 +14,13 @@ import (
 
 // Error says why this disk cannot hold a name.
 type Error struct {
-	Limit       boardpb.DiskLimit
-	Name, Other string // the disk takes Name for Other, unless it forbids it
+	Limit boardpb.DiskLimit
+	// The disk takes Name for Other. Other is empty if the disk forbids Name.
+	Name, Other string
 }
 
-// InTheWay tells that Other was in the directory before. There is then no Limit, because another directory would do.
+// InTheWay tells whether the name clashes with a file, Other, that was in the directory before. Limit is then unset, because the
+// disk could hold the name in another directory.
 func (e *Error) InTheWay() bool { return e.Limit == boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED }
 
 func (e *Error) Error() string {
@@ -31,7 +33,8 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("this disk takes %q and %q for one name", e.Other, e.Name)
 }
 
-// A disk that tells so many spellings of one name apart is not asked about every further pair.
+// comparedSpellings bounds how many similar names a new name is tried against. A disk that tells so many spellings of one name
+// apart is not asked about every further pair.
 const comparedSpellings = 8
 
 // Set has the paths that are to be written below a directory.
@@ -46,7 +49,7 @@ func In(dir string) *Set {
 	return &Set{dir: dir, spellings: map[string][]string{}, onDisk: listings{}}
 }
 
-// Add takes a clean path with slashes. It returns an *Error if the disk forbids a part of it, or takes that for a
+// Add takes a clean path with slashes. It returns an *Error if the disk forbids a segment of the path, or takes a segment for a
 // different name in the set or in the directory.
 func (s *Set) Add(name string) error {
 	parent := ""
@@ -105,8 +108,8 @@ func (s *Set) takesForOne(name, other string) (bool, error) {
 
 type placeKey struct{}
 
-// WithPlace gives the download of one file a path that the caller has chosen and checked. Such a caller keeps
-// one Set for many downloads, so that not each of them lists the same large directory.
+// WithPlace gives the download of one file a path that the caller has chosen and checked. Such a caller keeps one Set for many
+// downloads, so that a large directory is listed once and not for each of them.
 func WithPlace(ctx context.Context, path string) context.Context {
 	return context.WithValue(ctx, placeKey{}, path)
 }

@@ -34,12 +34,14 @@ func AsOnDisk(dir, name string) string {
 // listings has the entries of some directories, by their folded names.
 type listings map[string]map[string][]string
 
-// spelling returns the entry of dir that a name reaches. It ignores Unicode forms, because some disks change those themselves.
+// spelling returns the name under which dir lists the entry that name opens. The two differ only on a disk that ignores case. A
+// difference in Unicode form does not count, because some disks change the form themselves.
 func (l listings) spelling(dir, name string) string {
 	otherCase := strings.ToUpper(name)
 	if otherCase == name {
 		otherCase = strings.ToLower(name)
 	}
+	// On a disk that ignores case, an entry exists under both spellings. Otherwise there is no need to list the directory.
 	if otherCase == name || !exists(dir, otherCase) || !exists(dir, name) {
 		return name
 	}

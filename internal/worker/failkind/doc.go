@@ -1,3 +1,3 @@
-// Package failkind marks the error of a job with what has failed it, so that its worker can tell the board.
-// Under retry-for, the board gives crashes and failed checks no extra tries.
+// Package failkind marks the error of a job with the kind of its failure, so that its worker can tell the board. The kind matters
+// where retry-for gives failed items extra tries: crashes and failed checks get none.
 package failkind

@@ -7,10 +7,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Writer is what the writers of a lease also offer. It lets the command line reach a log, which the client does not export.
+// Writer is implemented by the output writers of a lease. It lets the command line reach their Log, which the client does not
+// export.
 type Writer interface{ Log() *Log }
 
-// changeCounts changes nothing if a board would refuse the outcome. It is called with l.mu held.
+// changeCounts applies change to the counts, unless a board would refuse the new totals. It is called with l.mu held.
 func (l *Log) changeCounts(change func(Tally)) error {
 	next := Tally{}
 	maps.Copy(next, l.counts)
@@ -62,7 +63,9 @@ func (l *Log) Carry() (totals []*boardpb.Count, answered func()) {
 	return l.counts.Counts(), func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.details != details { // the command may have put older totals back
+		// The counts may have changed while the command was on its way, and it may then have overwritten newer totals on the
+		// board. So they are sent again.
+		if l.details != details {
 			l.detailsChanged()
 		}
 	}

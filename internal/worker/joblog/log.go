@@ -11,8 +11,8 @@ import (
 
 // Log holds the output, progress and counts of one attempt until the board has them. It is safe for concurrent use.
 //
-// Each change raises changes, and delivered follows when the board acknowledges a report. While the two differ, the Reporter
-// lists the log. Progress, counts and the link to a shared log are called the details.
+// Each change raises the counter changes, and the counter delivered catches up when the board acknowledges a report. While the two
+// differ, the log is on the Reporter's list of logs to send. Progress, counts and the link to a shared log are called the details.
 type Log struct {
 	r          *Reporter
 	owner      any
@@ -76,8 +76,8 @@ func (l *Log) print(stdout bool, p []byte) {
 	}
 	l.stream(stdout).bars.Write(p, func(final []byte) { l.write(stdout, final) })
 	if l.redrawn = l.holdsBars(); l.redrawn && l.barTimer == nil {
-		// A state of a bar stays in the log once it is sent. So the pause between two doubles with each KiB of them,
-		// and even a week of redrawing fills only half a log.
+		// Each state of a progress bar that is sent stays in the log. So the pause before the next state doubles with each KiB
+		// that such states have taken, and even a week of redrawing fills only half a log.
 		l.barTimer = time.AfterFunc(interval<<min(l.barBytes>>10, 20), func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -120,8 +120,8 @@ func (l *Log) Explain(cause string) {
 	l.print(false, []byte(line))
 }
 
-// Keep makes sure that the board gets the cause of the attempt's end, by putting it in front of the progress, which every
-// board stores. If the cause is in the output too, as logged says, that happens only on a board that keeps no output.
+// Keep makes sure that the board gets the cause of the attempt's end, by putting it in front of the progress text, which every
+// board stores. logged says that the cause is in the output too. The progress then gets it only if the board keeps no output.
 func (l *Log) Keep(cause string, logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,7 +177,8 @@ func (l *Log) Refusal() *boardpb.Result {
 	return l.refusal
 }
 
-// Share has readers see the log of another attempt of the batch, unless this one has its own.
+// Share makes readers of this attempt see the log of another attempt of the same batch, unless this attempt has printed something
+// itself.
 func (l *Log) Share(other *Log) {
 	other.mu.Lock()
 	cause := other.cause
@@ -193,7 +194,7 @@ func (l *Log) Share(other *Log) {
 	}
 }
 
-// Copy is Share for an attempt whose log must outlast the other.
+// Copy is like Share, but copies the other log's output. It is for an attempt whose log must outlast the other log.
 func (l *Log) Copy(other *Log) {
 	list := l.r.link.Secrets()
 	other.mu.Lock()
@@ -213,7 +214,7 @@ func (l *Log) Copy(other *Log) {
 	l.detailsChanged()
 }
 
-// ResultIsStdout says whether a completion makes standard output needless.
+// ResultIsStdout says whether standard output becomes the item's result. The log of a completed item then need not hold it too.
 func (l *Log) ResultIsStdout(is bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -253,7 +254,8 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	switch {
 	case sizeOf(pieces) <= room:
 		l.behindAt = 0
-	case room == 0, !l.ended && l.behindAt > 0 && printed-l.behindAt >= uint64(room): // it would never catch up
+	// The board keeps no output, or the job prints faster than the reports can carry it. The older output is skipped.
+	case room == 0, !l.ended && l.behindAt > 0 && printed-l.behindAt >= uint64(room):
 		pieces, l.behindAt = newest(pieces, room/2), printed
 	default:
 		pieces, l.behindAt, p.partial = oldest(pieces, room), printed, true
@@ -287,7 +289,9 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 
 // returned notes the answer to a parcel. Unless done is true, its content is sent again. It is called with l.mu held.
 func (l *Log) returned(p parcel, done bool) {
-	if p.details != 0 && (!done || p.details != l.details) { // it may also have overtaken newer details
+	// The details must be sent again if the parcel did not arrive. They must also if they have changed since, because this parcel
+	// may have reached the board after the newer details.
+	if p.details != 0 && (!done || p.details != l.details) {
 		l.newDetails = true
 		l.changed()
 	}
@@ -307,13 +311,14 @@ func (l *Log) returned(p parcel, done bool) {
 	}
 }
 
-// Ride returns the report, if any, for a command that ends the attempt. The caller must then call answered, with
-// whether the board accepted the command and whether the report went with it.
+// Ride returns the report, if any, to send along with a command that ends the attempt. completes says that the command completes
+// the item. The caller must then call answered, with whether the board accepted the command and whether the report went with it.
 func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func(accepted, carried bool)) {
 	list, room := l.r.link.Secrets(), l.r.room(2*boardpb.LogTailBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.end()
+	// Masking is skipped only if there is nothing to send: all output is on stdout, and this command stores it as the result.
 	if l.endingCommands++; !completes || !l.fromStdout || l.stderr.written > 0 {
 		l.mask(list, false)
 	}
@@ -323,6 +328,8 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 		defer l.mu.Unlock()
 		l.endingCommands, l.completed = l.endingCommands-1, l.completed || accepted && completes
 		arrived := accepted && (carried || p.report == nil)
-		l.returned(p, arrived && l.pendingCause == "") // only a Report's answer says whether logs are off
+		// A pending cause keeps the log unsent. Only the answer to a Report says whether the board keeps output, which settleCause
+		// needs to know.
+		l.returned(p, arrived && l.pendingCause == "")
 	}
 }

@@ -20,7 +20,9 @@ type output struct {
 
 // stream is standard output or standard error. It has two kinds of offsets, because a mask is shorter than its secret.
 type stream struct {
-	raw            []byte // ends at written, and begins early enough to show a secret that reaches past taken
+	// raw holds the last bytes that were printed. It begins early enough to show a secret that starts in the masked part and ends
+	// after it.
+	raw            []byte
 	written, taken uint64 // how many bytes the job has printed, and how many of them are masked
 	end, sent      uint64 // how many bytes there are after masking, and how many of them the board has
 	midLine        bool
@@ -47,6 +49,7 @@ func (o *output) holdsBars() bool { return o.stdout.bars.Holds() || o.stderr.bar
 func (o *output) write(stdout bool, p []byte) {
 	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin+secrets.ColorBytes
 	s.written, s.midLine = s.written+uint64(len(p)), p[len(p)-1] != '\n'
+	// Only the last keep bytes are needed. raw may grow to twice that before the older bytes are dropped, which saves copying.
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
 	}
@@ -72,6 +75,7 @@ func (o *output) mask(list secrets.List, more bool) {
 	for _, t := range append(o.turns, turn{true, o.stdout.written}, turn{false, o.stderr.written}) {
 		s, text := o.stream(t.stdout), texts[t.stdout]
 		start := s.written - uint64(len(s.raw))
+		// from skips the bytes that are masked already or too old for the log. to stops before a possible start of a secret.
 		from, to := max(s.taken, s.written-min(s.written, boardpb.LogTailBytes)), min(t.until, start+uint64(text.Settled))
 		if from < to {
 			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.Masked(int(from-start), int(to-start))}
@@ -80,6 +84,7 @@ func (o *output) mask(list secrets.List, more bool) {
 	}
 	o.tail = logtail.Append(o.tail, pieces...)
 	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
+	// Keep enough raw bytes to find a secret that goes on in the next write. Color codes inside a secret make it longer.
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
 		kept := lastOf(s.raw, 2*(o.margin+secrets.ColorBytes))
 		if !more || !slices.Contains(kept, '\x1b') {
@@ -116,7 +121,8 @@ func oldest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
 	return out
 }
 
-// newest returns the last bytes of each stream. With 0, its pieces only say how far the streams have got.
+// newest keeps the end of each stream, up to the given number of bytes. With 0, its pieces are empty, and only say how far the
+// streams have got.
 func newest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
 	used := map[bool]int{}
 	for _, piece := range slices.Backward(pieces) {

@@ -83,8 +83,8 @@ func (r *Reporter) remove(l *Log) {
 	delete(r.waiting, l)
 }
 
-// room returns bytes, or 0 if the board has lately said that it keeps no output. That knowledge expires, because
-// the answer to a completion would not tell of a change.
+// room returns bytes, or 0 if the board has lately said that it keeps no output. That knowledge expires, because a worker whose
+// reports all go with completions would never hear that the setting has changed.
 func (r *Reporter) room(bytes int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -163,6 +163,7 @@ func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue boo
 	for _, p := range parcels {
 		p.log.mu.Lock()
 		p.log.refusal = refusalOf(res, p.log)
+		// A parcel is sent again after an error, and also if settleCause has just changed the progress.
 		p.log.returned(p, err == nil && !p.log.settleCause(res.GetField() == boardpb.FieldLogsOff))
 		p.log.mu.Unlock()
 	}
@@ -242,7 +243,8 @@ func (l *Log) isWorthReport(muted bool) bool {
 	return l.delivered > 0 || time.Since(l.waitsSince) >= firstWait
 }
 
-// shed bounds the memory of ended attempts. That of the others is bounded by the number of slots.
+// shed bounds the memory that the unsent logs of ended attempts take. Running attempts need no such bound, because a worker runs
+// only so many jobs at once.
 func shed(due []candidate) []candidate {
 	count, bytes := 0, 0
 	for i, c := range slices.Backward(due) {

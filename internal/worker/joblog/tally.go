@@ -50,8 +50,8 @@ func (t Tally) Counts() (counts []*boardpb.Count) {
 	return counts
 }
 
-// Doubt says why a total that is about to be set was probably meant as an addition, or returns "".
-// amidSteps is true while a step runs, and after one was skipped.
+// Doubt returns a warning if a total that is about to be set was probably meant as an addition, and otherwise "". amidSteps is
+// true while one of the job's steps runs, and after a step was skipped because an earlier attempt had finished it.
 func (t Tally) Doubt(name string, total float64, amidSteps bool) string {
 	switch old := t[name]; {
 	case old.GetRising():

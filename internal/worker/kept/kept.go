@@ -22,11 +22,12 @@ const (
 	maxAge     = 7 * 24 * time.Hour
 )
 
-// Output is what one attempt has made, beside its files.
+// Output is the record of what one attempt has made. It is stored beside the attempt's files.
 type Output struct {
-	Key         string
-	Task        string   // a hash of what the job was given
-	After       []string // the item's list, if the cluster could be asked for it
+	Key  string
+	Task string // a hash of what the job was given
+	// After has the patterns that the item comes after (--after), if the cluster could be asked for them.
+	After       []string
 	BeganWallMs int64
 	Generation  uint64 // of the last attempt that tried to store it
 	Result      []byte
@@ -45,7 +46,8 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%s: %v", e.Where, e.Cause) }
 func (e *Error) Unwrap() error { return e.Cause }
 
-// ErrNeedsJob is why a worker gives back an item that it was granted only to store or land its finished work.
+// ErrNeedsJob is why a worker gives an item back. The board granted the item past its queue's budget, only so that its finished
+// work is stored or landed. But it turns out that the job has to run again.
 var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
 
 // Root is the folder of all outputs.
@@ -94,7 +96,8 @@ func (p Place) Keep(dir string, out Output) error {
 	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
 }
 
-// makeLinksRelative lets the links inside dir outlast a move. One that it cannot replace makes the job run again.
+// makeLinksRelative rewrites the symbolic links inside dir, so that they still work after dir is moved. If it cannot replace a
+// link, the job will have to run again.
 func makeLinksRelative(dir string) {
 	_ = filepath.WalkDir(dir, func(link string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type() == fs.ModeSymlink {
@@ -129,7 +132,8 @@ func (p Place) Write(out Output) error {
 	return os.Rename(p.path("new"), p.path("result.json"))
 }
 
-// Read finds nothing if a person or a cleaner has taken files away, because the rest must not pass for the whole.
+// Read returns the record. It finds nothing if a person or a cleaner has removed some of the files, because the rest must not pass
+// for the whole output.
 func (p Place) Read() (out Output, found bool) {
 	if !rootIsOurs() {
 		return out, false
@@ -154,6 +158,7 @@ func Sweep() (full bool) {
 	outputs, total := 0, int64(0)
 	for _, entry := range entries {
 		p := Place(filepath.Join(Root(), entry.Name()))
+		// An output that has vanished, or that is too old and could be removed, is not counted.
 		if info, err := entry.Info(); err != nil || time.Since(info.ModTime()) > maxAge && p.Remove() == nil {
 			continue
 		}

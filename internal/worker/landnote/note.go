@@ -53,7 +53,8 @@ type Work struct {
 	TakesTurn bool     `json:"takes_turn,omitempty"` // the attempt first reserves the files of the work
 }
 
-// The forms of finished work. They are a part of Work.FinishedFor, so that a worker which does not know them never just lands the work.
+// The values of Work.Form. The form is appended to the hash in Work.FinishedFor. So a worker that does not know about forms finds
+// a hash that does not match, and never lands such work as if it were a plain commit.
 const (
 	Merge       = "merge"
 	Uncommitted = "uncommitted" // it still needs its message, and has to pass the commit hooks

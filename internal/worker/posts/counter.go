@@ -11,8 +11,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// Counter numbers the equal posts of an attempt that runs in this process, and knows in which step each is made.
-// The zero value is ready.
+// Counter numbers the posts of an attempt that runs in this process, so that posts with the same content can be told apart. It
+// also knows in which step each post is made. The zero value is ready.
 type Counter struct {
 	mu    sync.Mutex
 	calls map[string]int
@@ -70,9 +70,10 @@ func (c *Counter) Step(ctx context.Context) string {
 	return cmp.Or(c.steps[id], StepIn(ctx))
 }
 
-// StepOfChildren is Step for [Job.Step]. The board needs it to know whether a later attempt repeats a post of children.
-// A goroutine that a step has started cannot be told from any other. So while any step runs, a post outside a known
-// step gets leaseinfo.OwnCheckpoint, which says that later attempts may skip it.
+// StepOfChildren implements [Job.Step]. When a job posts children, the board needs the step to know whether a later attempt will
+// repeat the post.
+// A goroutine that a step has started cannot be told from any other goroutine. So while any step runs, a post outside a known step
+// gets leaseinfo.OwnCheckpoint, which says that later attempts may skip it.
 func (c *Counter) StepOfChildren(ctx context.Context) string {
 	step := c.Step(ctx)
 	c.mu.Lock()

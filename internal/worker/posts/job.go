@@ -24,7 +24,8 @@ type Job struct {
 	Board       string
 	Incarnation string // of that board, if the post may be going to another cluster
 	Lease       *boardpb.LeaseRef
-	Loop        string // that got the lease
+	// Loop is the session on the board that got the lease.
+	Loop string
 	// Call returns an id for the next post with a digest, which differs from that of every other post of the attempt.
 	// If Call is nil, posts are not recorded.
 	Call func(ctx context.Context, digest string) (string, error)
@@ -49,8 +50,8 @@ func JobIn(ctx context.Context) *Job {
 // handles imports the client, so it cannot be used here.
 var handleParts = lazyregexp.New(`^(.+)\.(\d+)\.([a-z2-7]{29})$`)
 
-// Inherited returns the job that a worker has started this process for, or nil. In a batch there is none, and inBatch is true,
-// until the job sets RAFTBOARD_LEASE to the lease of one item.
+// Inherited returns the job for which a worker has started this process, or nil. A process that works on a batch of items has no
+// single job. It gets nil and inBatch, until it sets RAFTBOARD_LEASE to the lease of one item.
 func Inherited() (job *Job, inBatch bool) {
 	handle := os.Getenv("RAFTBOARD_LEASE")
 	parts := handleParts.FindStringSubmatch(handle)
@@ -80,14 +81,16 @@ func Inherited() (job *Job, inBatch bool) {
 
 func inheritedStep(ctx context.Context) string { return cmp.Or(StepIn(ctx), os.Getenv(StepVariable)) }
 
-// takeNumber gives 1, 2, 3 … to the processes of a job. Creating a file decides between them, which needs no locks.
+// takeNumber gives 1, 2, 3 … to the processes of a job. A process takes a number by creating a file for it beside the directory
+// in, which needs no locks.
 func takeNumber(in, name string) (int, error) {
 	if in == "" {
 		return 0, errors.New("that variable is empty")
 	}
 	path := func(number int) string { return filepath.Join(filepath.Dir(in), fmt.Sprint(name, "-", number)) }
 	taken := 0
-	for stride := 1 << 20; stride > 0; stride /= 2 { // the numbers have no gaps, and there may be thousands
+	// Find the highest number taken by a binary search. The numbers have no gaps, and there may be thousands.
+	for stride := 1 << 20; stride > 0; stride /= 2 {
 		if _, err := os.Stat(path(taken + stride)); err == nil {
 			taken += stride
 		}

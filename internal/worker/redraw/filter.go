@@ -54,6 +54,7 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 		if n > 0 {
 			f.print(p[:n], len(bytes.TrimSpace(p[:n])) > 0, emit)
 		} else if n = controlLength(p); n > len(p) {
+			// The end of this escape sequence has not come yet, so its start is kept for the next write.
 			f.cut = slices.Clone(p)
 			return
 		} else {
@@ -96,6 +97,7 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 
 // obey moves the cursor as a terminal would for one control character or ANSI escape sequence.
 func (f *Filter) obey(code []byte, emit func([]byte)) {
+	// n is the number in the escape sequence, such as 3 in ESC [ 3 A. The last byte says what to do.
 	n := 0
 	for _, digit := range bytes.Trim(code, "\x1b[ABEF") {
 		n = min(10*n+int(digit-'0'), maxRows)
@@ -103,6 +105,7 @@ func (f *Filter) obey(code []byte, emit func([]byte)) {
 	switch n = max(n, 1); code[len(code)-1] {
 	case '\n':
 		f.newline(emit)
+	// These codes move the cursor back within the row, or to a saved position.
 	case '\r', 'G', 'D', 'u', '8':
 		f.back = true
 	case '\b':
@@ -112,9 +115,11 @@ func (f *Filter) obey(code []byte, emit func([]byte)) {
 	case 'H': // to the top of the screen
 		n = f.lines
 		fallthrough
+	// These codes move it up.
 	case 'A', 'F':
 		f.up(n)
 		f.lines, f.back = 0, true
+	// These codes move it down.
 	case 'B', 'E':
 		f.row, f.back = max(0, min(f.row+n, len(f.rows)-1)), true
 	default:
@@ -122,7 +127,8 @@ func (f *Filter) obey(code []byte, emit func([]byte)) {
 	}
 }
 
-// up moves the cursor. Empty rows stand for those that have been passed on.
+// up moves the cursor up by n rows. Rows that have already been passed on are added again as empty rows. up(0) only makes sure
+// that the cursor's row is held.
 func (f *Filter) up(n int) {
 	if f.rows == nil {
 		f.rows = [][]byte{nil}
@@ -133,14 +139,17 @@ func (f *Filter) up(n int) {
 
 func (f *Filter) newline(emit func([]byte)) {
 	f.lines++
+	// If the cursor is above the last row, it moves down to a row that the next text replaces.
 	switch f.back = f.row < len(f.rows)-1; {
 	case f.rows == nil: // a carriage return came before it
 		emit(windowsNewline)
 	case f.back:
 		f.row++
-	case f.lines > 2*(len(f.rows)-1): // the drawing is over
+	// So many lines have ended since the cursor last moved up that nothing seems to be redrawn any more.
+	case f.lines > 2*(len(f.rows)-1):
 		emit(append(f.Flush(), '\n'))
 	default:
+		// The held rows scroll: the top one is final.
 		emit(append(f.rows[0], '\n'))
 		f.rows = append(f.rows[1:], nil)
 	}

@@ -19,7 +19,8 @@ const (
 	fieldStuck   = "stuck"
 )
 
-// findHindrance says why an item has no result yet. That is a timeout, or a refusal if the item is stuck.
+// findHindrance says why an item has no result yet. It returns a result with the outcome timeout, or a refusal if the item is
+// stuck, which means that it cannot run until somebody steps in.
 func (w *waiter) findHindrance(ctx context.Context, item *wirepb.ItemResult) (found *boardpb.Result) {
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:

@@ -61,17 +61,21 @@ func (h *history) note(m client.Message) (ends bool) {
 	return ends
 }
 
-// explains tells whether it is known that an item which was read at rev is the caller's, or that the caller's is gone.
+// explains tells whether the history settles whose item a read at rev has found: either it is the caller's, or the caller's was
+// removed.
 func (h *history) explains(item *wirepb.ItemResult, rev uint64) bool {
 	if h.removed != nil || h.through >= rev {
 		return true
 	}
+	// The item is also the caller's if it has the same place in the order of posting as at the first read, or if the events show
+	// its completion.
 	isFirstRead := h.through >= h.firstRev && h.firstPos > 0 && h.firstPos == item.GetPostedPos()
 	isCompletion := h.ended != nil && item.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_DONE && h.ended.Generation == item.Generation
 	return isFirstRead || isCompletion
 }
 
 func (w *waiter) startWatch(ctx context.Context) {
+	// No watch starts if one runs already, if the revision to start from is not known yet, or if the time is up.
 	if w.messages != nil || w.history.through == 0 || w.timeToNextLook() <= 0 {
 		return
 	}

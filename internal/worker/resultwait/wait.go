@@ -139,7 +139,8 @@ func (w *waiter) pause(ctx context.Context) error {
 	for due := time.After(w.timeToNextLook()); ; {
 		select {
 		case m := <-w.messages:
-			// After its first message, a watch moves to the client's shared stream, which delays events by a round trip.
+			// After its first message, a watch moves to the client's shared stream, which delays events by a round trip. So the
+			// item is read again at that moment.
 			isFirst := !w.heard
 			w.heard = true
 			if ends := w.history.note(m); ends || isFirst {

@@ -8,7 +8,8 @@ import (
 // maxFormer bounds the replaced secrets that a process remembers.
 const maxFormer = 64
 
-// Known is Find for a process that asks often. It also lists replaced secrets, which a running job may still print.
+// Known caches the result of Find, for a process that asks often. It also lists secrets that have since been replaced, because a
+// running job may still print them.
 type Known struct {
 	mu                   sync.Mutex
 	environ, more        []string

@@ -37,8 +37,9 @@ var urlPassword = lazyregexp.New(`://[^\s/:]*:([^\s/"]+)@`)
 // List has the secrets of a process, the longest first.
 type List []string
 
-// Find lists the values of the variables that are named like secrets or in RAFTBOARD_MASK, the passwords inside any variable, and more.
-// Each line of a value counts too, because a job may print a private key line by line.
+// Find lists the secrets in an environment: the values of the variables whose names look secret or are listed in RAFTBOARD_MASK,
+// and the passwords inside any variable. It adds the values in more. Each line of a value counts too, because a job may print a
+// private key line by line.
 func Find(environ []string, more ...string) (list List) {
 	values := slices.Clone(more)
 	added := addedNames(environ)

@@ -34,11 +34,14 @@ type Text struct {
 
 type span struct{ start, end int }
 
-// Scan finds all secrets before any is replaced, which would hide another that overlaps it. more says that the text may go on.
+// Scan finds all secrets in a text. It replaces none yet, because that could hide a second secret which overlaps the first. more
+// says that the text may go on.
 func (l List) Scan(text string, more bool) Text {
 	found, settled := l.find(text, more)
 	t := Text{Settled: settled, text: text}
-	if len(l) > 0 && strings.Contains(text, "\x1b") { // readers drop the colors, which joins the parts of a secret
+	// Whoever reads the log may drop the color codes, which joins the parts of a secret that they split. So the text is also
+	// searched without them.
+	if len(l) > 0 && strings.Contains(text, "\x1b") {
 		plain, origin := withoutColors(text)
 		colored, settled := l.find(plain, more)
 		for _, s := range colored {
@@ -77,7 +80,8 @@ func (l List) find(text string, more bool) (found []span, settled int) {
 	return found, settled
 }
 
-// withoutColors also returns a function that turns an offset in the plain text into one in the original.
+// withoutColors removes the color codes. It also returns a function that turns an offset in the plain text into one in the
+// original.
 func withoutColors(text string) (string, func(int) int) {
 	var plain []byte
 	var cuts []int

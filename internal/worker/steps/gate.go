@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// Gate keeps the waits of an attempt apart from its steps and posts, so that suspending cuts none of them off.
-// Its zero value is open.
+// Gate keeps the waits of an attempt apart from its steps and posts. A wait may suspend the job, which would cut off a step or
+// post that is still running. The zero value is open.
 //
-// A wait shuts the gate only at a moment when no step or post runs, and until then new ones may still enter. A running
-// step may itself be waiting for such a call, on a goroutine that Go cannot tell from any other, and would then never end.
+// A wait shuts the gate only at a moment when no step or post runs, and until then new ones may still enter. Holding them back
+// could deadlock: a running step may itself be waiting for a new step or post, on a goroutine that Go cannot tell from any other.
 type Gate struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody listens
@@ -40,7 +40,8 @@ func (g *Gate) Leave() {
 	g.announce()
 }
 
-// Shut returns once a wait has the attempt to itself. That wait must call Open.
+// Shut returns once a wait has the attempt to itself. That wait must call Open. sleep says that the wait is a sleep, which may not
+// overlap any other wait.
 func (g *Gate) Shut(ctx context.Context, name string, sleep bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,15 +11,16 @@ import (
 // Grace is how long running steps may go on after their job has failed.
 const Grace = time.Minute
 
-// StrictVariable is 1 in the jobs of a strict worker of the command line.
+// StrictVariable is set to 1 in the jobs of a strict command-line worker. A strict worker parks the item for a mistake with steps
+// that another worker only warns of.
 const StrictVariable = "RAFTBOARD_STRICT"
 
 // ErrJobFailed refuses a step that would begin after its job has failed.
 var ErrJobFailed = errors.New("its job has already failed")
 
-// Ledger keeps the names of one attempt.
+// Ledger keeps the names of the steps that one attempt has called.
 type Ledger interface {
-	// Begin notes a call, which the caller must end and close.
+	// Begin notes a call of the step with this name. The caller must call End and then Close on the returned Call.
 	Begin(name string) (Call, Use, error)
 }
 
@@ -27,7 +28,8 @@ type Ledger interface {
 type Call interface {
 	// Shared tells whether calls of the name have overlapped so far.
 	Shared() bool
-	// End notes the outcome. After it, the answer of Shared is final for this call.
+	// End notes the outcome: returned is true if the step returned a value, and false if it failed. After End, the answer of
+	// Shared is final for this call.
 	End(returned bool)
 	// Close tells the worker that it need not wait for this call any longer.
 	Close()
@@ -40,13 +42,14 @@ type Attempt struct {
 	Note   func(text string) // for the attempt's log
 	Warn   func(text string) // for that log and for the worker's user
 
-	// Unsent, if set, returns the totals that other processes of the job may not have delivered.
+	// Unsent, if set, returns the totals of the job's counts, such as its cost, that other processes of the job have recorded and
+	// that the board may still lack.
 	Unsent func() []*boardpb.Count
 }
 
 type attemptKey struct{}
 
-// WithAttempt is for a step whose worker is another process.
+// WithAttempt hands an Attempt to a step whose worker is another process.
 func WithAttempt(ctx context.Context, a Attempt) context.Context {
 	return context.WithValue(ctx, attemptKey{}, a)
 }

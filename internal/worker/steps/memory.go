@@ -40,7 +40,7 @@ func (m *Memory) SetFault(err error) {
 	m.fault = cmp.Or(m.fault, err)
 }
 
-// Fault returns that error, or nil.
+// Fault returns the error that SetFault has noted, or nil.
 func (m *Memory) Fault() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

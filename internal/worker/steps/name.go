@@ -1,6 +1,6 @@
 package steps
 
-// Use says how a call relates to the other calls of its name in the attempt.
+// Use says how a call of a step relates to the other calls with the same step name in the attempt.
 type Use int
 
 const (
@@ -8,7 +8,7 @@ const (
 	First Use = iota
 	// Retry follows calls that have all failed.
 	Retry
-	// Overlap is the first call that begins while another one is under way. From then on, the name is not stored.
+	// Overlap is the first call that begins while another one is under way. From then on, no result is stored under that name.
 	Overlap
 	// Shared is any call after an Overlap.
 	Shared
@@ -18,7 +18,7 @@ const (
 	FurtherRepeat
 )
 
-// Name is what an attempt has done with one name.
+// Name is what an attempt has done so far with one step name.
 type Name struct {
 	running, failed, returned bool
 	shared, repeated          bool

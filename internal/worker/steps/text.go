@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// ErrRepeated is the fix for a name that is used twice, and marks the error of a strict worker.
+// ErrRepeated has the advice for a step name that is used twice. The error from RefuseRepeat wraps it.
 var ErrRepeated = errors.New("give each step its own name")
 
 // Skipped says why an attempt does not run a step.
@@ -18,7 +18,7 @@ func Repeated(name string) string {
 	return fmt.Sprintf("the step %s has already run in this attempt, and gives that result; %v", name, ErrRepeated)
 }
 
-// RefuseRepeat is the reason for which a strict worker parks the item instead.
+// RefuseRepeat is the error for a Repeat under a strict worker, which parks the item and does not just warn.
 func RefuseRepeat(name string) error {
 	return fmt.Errorf("the step %s has already run in this attempt; %w, for example with the index of the loop, and then retry the item", name, ErrRepeated)
 }

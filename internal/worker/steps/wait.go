@@ -22,7 +22,7 @@ func (e finalError) Unwrap() []error { return []error{e.error, ErrFinal} }
 // Final marks an error with ErrFinal, and keeps its text.
 func Final(err error) error { return finalError{err} }
 
-// WaitInStep refuses a wait that its own step would hold up.
+// WaitInStep refuses a wait inside a step. A wait begins only when no step runs, so that step would hold it up.
 func WaitInStep(name, step string) error {
 	return Final(fmt.Errorf("the wait %q is inside the step %q, which could not be stored; wait before or after that step", name, step))
 }
@@ -70,7 +70,8 @@ func CheckInheritedWait(name string) error {
 	return checkTree(name)
 }
 
-// checkTree asks the program of a worker with --git, which alone knows what the tree held before the job.
+// checkTree refuses a wait if the job has changed its Git tree. Only a worker with --git knows what the tree held before the job,
+// so checkTree runs that worker's binary to find out.
 func checkTree(name string) error {
 	self := os.Getenv("RAFTBOARD_TREE_CHECK") // the raftboard binary, not a user's program
 	if self == "" {
@@ -109,7 +110,7 @@ func (e failedWaitError) Unwrap() error { return e.error }
 // OfFailedWait notes in an error that the wait of this name lacks results, and keeps its text.
 func OfFailedWait(name string, err error) error { return failedWaitError{err, name} }
 
-// FailedWait returns that name, or "".
+// FailedWait returns the name that OfFailedWait has noted in err, or "".
 func FailedWait(err error) string {
 	failed, _ := errors.AsType[failedWaitError](err)
 	return failed.name

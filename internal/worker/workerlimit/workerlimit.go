@@ -11,7 +11,8 @@ import (
 func Counted(cmd *boardpb.Command) []*boardpb.Release {
 	return slices.DeleteFunc(Releases(cmd), func(r *boardpb.Release) bool {
 		isRefunded := r.Refund || r.RetryAfterMs != 0 || r.PauseWorkerMs != 0
-		return isRefunded || cmd.GetWorkBatch() != nil // whoever builds a batch decides for each of its releases
+		// The releases in a work batch are left out too, because whoever builds a batch decides for each of them.
+		return isRefunded || cmd.GetWorkBatch() != nil
 	})
 }
 
@@ -32,8 +33,8 @@ func Releases(cmd *boardpb.Command) (releases []*boardpb.Release) {
 	return releases
 }
 
-// Lift renews a lease with a limit that no item reaches; 0 would keep the old one. The guard keeps the claim from
-// taking the item anew if the lease has ended.
+// Lift returns a command that removes the attempt limit from a lease. It claims the item again with a limit that no item reaches,
+// because a limit of 0 would keep the old one. The guard keeps the claim from taking the item anew if the lease has ended.
 func Lift(lease *boardpb.LeaseRef, durationMs int64) *boardpb.Command {
 	claim := &boardpb.Claim{Key: lease.Key, DurationMs: &durationMs, MaxAttempts: math.MaxUint32}
 	return &boardpb.Command{Op: &boardpb.Command_Txn{Txn: &boardpb.Txn{

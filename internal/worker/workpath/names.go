@@ -27,8 +27,8 @@ func Names(dir, path string) []string {
 	return slices.Compact(append(names, name))
 }
 
-// WithTargets takes paths from the top of the working directory's tree, and adds where in that tree their links lead.
-// If one command has no room for both, the targets take the place of the links.
+// WithTargets takes paths that are relative to the top of the working directory's Git tree. For each link among them, it adds the
+// link's target, if that lies in the same tree. If one command has no room for both, the targets take the place of the links.
 func WithTargets(paths []string) []string {
 	top, found := topFor("")
 	if !found {
@@ -54,8 +54,8 @@ func WithTargets(paths []string) []string {
 	return all
 }
 
-// RepeatsDir recognizes a path that was copied from the board into a subdirectory, such as pkg/a.txt in pkg when there
-// is no pkg/pkg. It returns the file that is meant.
+// RepeatsDir recognizes a path that is relative to the top of the work tree, as on the board, but was given in a subdirectory. An
+// example is pkg/a.txt, given in pkg, when there is no pkg/pkg. It returns the file that is meant.
 func RepeatsDir(dir, path string) (file string, is bool) {
 	top, found := topFor(dir)
 	here, _ := below(top, absolute(dir, "."))
@@ -67,7 +67,8 @@ func RepeatsDir(dir, path string) (file string, is bool) {
 	return filepath.Join(top, path), true
 }
 
-// OnlyFromTop returns the file that a path names from the top of the work tree, if its directory exists only from there.
+// OnlyFromTop reads path as relative to the top of the work tree, and returns that file. found is true only if the file's
+// directory exists when read that way, and does not exist relative to dir.
 func OnlyFromTop(dir, path string) (file string, found bool) {
 	top, found := topFor(dir)
 	if _, repeats := RepeatsDir(dir, path); repeats || !found {
@@ -80,7 +81,7 @@ func OnlyFromTop(dir, path string) (file string, found bool) {
 	return file, exists(filepath.Dir(file)) && !exists(absolute(dir, filepath.Dir(path)))
 }
 
-// topFor is the top from which the files of a directory count.
+// topFor returns the top of the work tree from which the files in dir are named. It skips the tops of submodules.
 func topFor(dir string) (top string, found bool) {
 	if top, found = TopAbove(dir); found {
 		top = outsideSubmodules(top)
@@ -96,7 +97,8 @@ func absolute(dir, path string) string {
 	return join(followLinks(base), path)
 }
 
-// targetOf follows all links of an absolute path, also to a file that does not exist yet. A circle leads nowhere.
+// targetOf follows all links of an absolute path, also to a file that does not exist yet. If the links form a circle, it returns
+// path as it is.
 func targetOf(path string) string {
 	const mostLinks = 40 // as in Linux
 	target := path

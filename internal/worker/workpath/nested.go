@@ -20,11 +20,14 @@ func countFrom(top, base, full string) string {
 	for {
 		top = outsideSubmodules(top)
 		outer, nested := around(top)
+		// Stop at the outermost tree, or at a tree that the caller is in.
 		if _, entered := below(top, base); !nested || entered {
 			return top
 		}
 		_, inHome := below(home, top)
-		// Named from outside, any repository is one entry of the tree around it. Its own name, ".", would cover everything.
+		// A nested repository is a top of its own if it lies outside the caller's tree (home), or is a linked work tree. But a
+		// path that is the nested top itself is always named from the tree around it, because its own name, ".", would cover
+		// everything.
 		outsideCallersTree := !inTree || !inHome
 		if top != full && (outsideCallersTree || isLinked(top)) {
 			return top

@@ -16,7 +16,8 @@ const (
 
 // Composed spells paths in Unicode's form NFC, because macOS often writes é as two characters. The state machine
 // cannot do this: its decisions must not depend on the version of Unicode that a binary knows.
-// On Windows it also turns backslashes into slashes, or a path from filepath.Join would exclude nobody.
+// On Windows it also turns backslashes into slashes. Otherwise a lock on a path from filepath.Join would not conflict with other
+// agents' locks on that file.
 func Composed(paths []string) []string {
 	out := make([]string, len(paths))
 	for i, path := range paths {
@@ -27,14 +28,15 @@ func Composed(paths []string) []string {
 
 func composed(path string) string {
 	path = filepath.ToSlash(path)
-	if spelled := norm.NFC.String(path); len(spelled) <= LongestPath { // a few characters grow
+	// NFC makes a few characters longer. A path that would then be too long keeps its spelling.
+	if spelled := norm.NFC.String(path); len(spelled) <= LongestPath {
 		return spelled
 	}
 	return path
 }
 
-// Spellings is Composed for finding or ending locks. It adds the other forms in which a client of version 0.3.0 may have
-// locked the same files, as long as the list has fewer than most paths.
+// Spellings is like Composed, but for finding or ending locks. It adds the other Unicode forms in which a client of version 0.3.0
+// may have locked the same files. It stops adding when the list has reached the length most.
 func Spellings(paths []string, most int) []string {
 	all := Composed(paths)
 	for i, path := range paths {

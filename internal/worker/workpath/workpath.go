@@ -8,7 +8,8 @@ import (
 // Resolve returns path relative to the top of the Git work tree that contains it, with slashes. A relative path counts from
 // dir, or from the working directory if dir is empty. Symbolic links to directories are followed, and the file need not exist.
 //
-// A submodule counts from the tree around it. So does another nested repository, if that is the tree of dir.
+// A file in a submodule is named from the tree around the submodule. So is a file in any other nested repository, if dir is in the
+// tree around that repository and not in the repository itself.
 // A linked work tree is a top of its own.
 //
 // Outside a work tree the result is relative to dir if the path is below dir, and otherwise it is the path as given.

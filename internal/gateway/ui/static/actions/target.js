@@ -3,7 +3,11 @@ import { plural, visible } from "../format.js";
 import { previewOf } from "../previews.js";
 import { facts, html } from "../widgets.js";
 
-/** @param {Target} target @param {number} count */
+/**
+ * A target is either one item (`match`) or all items that pass a `filter`. This returns the item's key, or a text such as "3
+ * parked items".
+ * @param {Target} target @param {number} count
+ */
 export const nameOf = ({ match, filter }, count) => match?.key ?? plural(count, `${filter?.status ?? ""} item`.trim());
 
 /** @param {Target} target @param {Session} session */

@@ -39,6 +39,7 @@ export function Aims({ namespaces, invalidations }) {
   const { me, counts } = useSession();
   const declared = namespaces.map((space) => space.pattern);
   const reached = me?.keys ?? ["**"];
+  // `below` has the patterns of the plan's parts: the keys under plan/ that the board declares and the token may read.
   const below = declared.flatMap((space) => narrowed(space, "plan/**")).flatMap((part) => reached.flatMap((keys) => narrowed(part, keys)));
   const parts = useLive((get) => listKeys(get, below, PARTS_SHOWN), below, { on: counts?.rev, everyMs: 3000 });
   const aims = [

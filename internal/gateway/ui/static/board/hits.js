@@ -46,12 +46,16 @@ const hitRow = (hit, query) => html`<article class="finding" key=${hit.ref}>
   <p><bdi>${highlighted(hit.snippet, query)}</bdi></p>
 </article>`;
 
-/** Offers another search once something was written after a revision. @param {{rev: number}} props */
+/**
+ * Offers another search once something has been written after `rev`, the revision at which the last search ran.
+ * @param {{rev: number}} props
+ */
 function SearchAgain({ rev }) {
   const { counts, me, params } = useSession();
   const filter = { pattern: params.pattern ?? me?.keys, kind: TEXT_CHANGES, limit: 1 };
   /** @type {Loaded<Answer<"getEvents">>} */
   const { data, error } = useLive(
+    // Once a change has been found, this asks no more. Until then, each request goes on where the last one ended.
     async (get, last) =>
       last?.events.length ? last : get("events", { ...filter, ...(last ? { cursor: last.cursor } : { from_rev: rev + 1 }) }),
     [rev, filter],

@@ -49,7 +49,8 @@ export async function listKeys(get, patterns, limit, after = "") {
   const pages = await Promise.all([...new Set(patterns)].map((pattern) => get("keys", { pattern, limit, after })));
   const byKey = new Map(pages.flatMap((page) => page.keys.map((row) => [row.key, row])));
   const rows = [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-  // The page ends with the first listing that is cut short, or the next page would skip that one's keys.
+  // The page ends at the earliest key at which a listing was cut short. Otherwise the next page would skip the rest of that
+  // listing.
   const [next] = [...pages.flatMap((page) => page.next ?? []), ...(rows.length > limit ? [rows[limit - 1].key] : [])].sort();
   return { keys: rows.filter((row) => !next || row.key <= next), next };
 }

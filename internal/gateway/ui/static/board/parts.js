@@ -10,7 +10,10 @@ const EXCERPT_CHARACTERS = 600;
 /** Links to this screen, and stays on the pages that its lists show. @param {Params} changes */
 export const hrefHere = (changes) => href("board", { ...currentRoute().params, ...changes });
 
-/** Opens a record beside the list. @param {string} ref @param {Params} [keep] */
+/**
+ * Returns a link that opens a record beside the list. `keep` has further parameters for the link's URL.
+ * @param {string} ref @param {Params} [keep]
+ */
 export const recordLink = (ref, label = ref, keep = {}) =>
   html`<a class="key" href=${hrefHere({ ...keep, ref, links: "" })} aria-current=${currentRoute().params.ref === ref}>${visible(label)}</a>`;
 

@@ -30,7 +30,10 @@ async function readFile(get, ref) {
   return { ...record, ref, value: file?.text ?? "", note, home: ["Open it under Files", hrefOfRef(ref)] };
 }
 
-/** @param {Get} get @param {string} ref @param {string[]} spaces @returns {Promise<Opened>} */
+/**
+ * Loads the record that `ref` refers to. `spaces` has the patterns of the append namespaces, whose keys are shown as topics.
+ * @param {Get} get @param {string} ref @param {string[]} spaces @returns {Promise<Opened>}
+ */
 async function readRecord(get, ref, spaces) {
   if (ref.startsWith("msg:")) return readMessage(get, ref);
   if (ref.startsWith("file:")) return readFile(get, ref);
@@ -43,7 +46,8 @@ async function readRecord(get, ref, spaces) {
 }
 
 /**
- * A row of a trace tells only whether it is invalidated itself. So this flags each row that cites a record which is in doubt.
+ * A row of a trace tells whether its record is invalidated, but not whether it rests on an invalidated record. So if the traced
+ * record is in doubt, this flags each row that cites it.
  * @param {TraceRow} row @param {Mark} traced
  */
 function citation({ ref, cites_it, distance, gone, author, invalidated }, traced) {

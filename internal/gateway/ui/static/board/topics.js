@@ -27,7 +27,8 @@ function finding(e) {
 function Findings({ topic, invalidations }) {
   const { before, after, topic: chosen, ref } = useSession().params;
   const loaded = useVersions(topic, { limit: FINDINGS_SHOWN, before_version: before }, invalidations);
-  const box = useFocusOn(chosen && `${chosen} ${before}`, !ref); // an open record gets the focus
+  // The heading takes the focus when the user chooses a topic or a page, unless a record is open, which takes it instead.
+  const box = useFocusOn(chosen && `${chosen} ${before}`, !ref);
   return html`<div ref=${box}>${card(
     visible(topic),
     show(loaded, ({ versions, has_more }) => [
@@ -38,7 +39,11 @@ function Findings({ topic, invalidations }) {
   )}</div>`;
 }
 
-/** @param {string[]} spaces @param {string[]} patterns @param {Session} session */
+/**
+ * Says what to do when no topic is listed. `spaces` has the patterns of all append namespaces, and `patterns` has those parts of
+ * them that pass the filter.
+ * @param {string[]} spaces @param {string[]} patterns @param {Session} session
+ */
 function howToStart(spaces, patterns, { board, params, scope }) {
   if (!spaces.length) {
     return empty(html`This board has no append namespace. An operator adds one:${" "}
@@ -63,7 +68,8 @@ export function Topics({ spaces, invalidations }) {
     everyMs: 2000,
   });
   const rows = listing.data?.keys.filter((row) => anyMatches(spaces, row.key)) ?? [];
-  // The listed topic that was written last opens by itself, and must not change while somebody reads it.
+  // If the user has chosen no topic, the one that was written last opens by itself. That choice is made only once, so that the
+  // topic does not change while somebody reads it.
   const opened = useRef("");
   opened.current ||= rows.toSorted((a, b) => b.rev - a.rev)[0]?.key;
   const topic = chosen ?? opened.current;

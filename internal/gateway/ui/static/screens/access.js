@@ -18,7 +18,10 @@ const reachText = ({ boards, keys }) => visible(`${keys ? `${keys.join(", ")} on
 /** @param {AccessRecord} record */
 const kindOf = (record) => (record.admits_nodes ? "join string" : record.certificate ? "certificate" : "token");
 
-/** @param {AccessRecord} record */
+/**
+ * The node calls a credential that is still valid "holds".
+ * @param {AccessRecord} record
+ */
 const stateOf = ({ state }) => (state === "holds" ? "valid" : state);
 
 /** @param {{expires_in_ms?: number}} record */

@@ -13,11 +13,12 @@ export function Board() {
   const session = useSession();
   const { board, params, counts, me, scope } = session;
   const pace = { on: counts?.rev, everyMs: 3000 };
+  // `counts.without` lists the features that are turned off on this board: "kv" is keys, and "lease" is the work queue.
   const hasKeys = !counts?.without.includes("kv");
   const hasTriggers = !counts?.without.includes("lease") && knowsTriggers(session);
   /** @type {Loaded<Answer<"getSchema">>} */
   const schema = useLive((get) => get("schema"), [], pace);
-  // A schedule's row changes with the clock, and without a new revision.
+  // A schedule's row changes with the clock, even without a new revision. So the triggers are loaded by time alone.
   /** @type {Loaded<Answer<"listTriggers", "triggers">>} */
   const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], { everyMs: pace.everyMs });
   // These events change the warnings on records whose own keys stay as they are, so the cards reload after each.

@@ -6,7 +6,10 @@ import { useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, html, table, tile } from "../widgets.js";
 
-/** The request names the successor, so it cannot depose a leader twice. @param {ClusterNode} leader @param {ClusterNode[]} successors */
+/**
+ * The request names the successor. So if it is sent twice, it does not make the new leader step down too.
+ * @param {ClusterNode} leader @param {ClusterNode[]} successors
+ */
 const stepDown = (leader, successors) =>
   h(Action, {
     label: "Step down",
@@ -72,7 +75,10 @@ function diskTile(disk) {
   return tile("Disk budget", "None", html`<small>${why}</small>`);
 }
 
-/** Each board is ranked by the budget of which it takes the larger part. @param {Cluster} cluster */
+/**
+ * Ranks each board by its share of the memory budget or of the disk budget, whichever share is larger.
+ * @param {Cluster} cluster
+ */
 function largestBoards({ boards, memory, disk }) {
   if (!memory) return undefined;
   const diskBudget = disk?.budget_bytes;

@@ -35,11 +35,13 @@ function snippets(session, secret) {
   const environment = [
     ...Object.entries(variables).map(([name, value]) => value && `export RAFTBOARD_${name}=${shellWord(value)}`),
     needsAuthority && `export RAFTBOARD_CACERT="\${RAFTBOARD_CACERT:-ca.crt}"`,
-    // A token file wins over the token, so in an operator's terminal the agent would become an operator.
+    // A token file takes precedence over RAFTBOARD_TOKEN. If these stayed set in an operator's terminal, the agent would act as
+    // the operator.
     authenticated && "unset RAFTBOARD_TOKEN_FILE RAFTBOARD_CERT RAFTBOARD_KEY_FILE",
   ];
   const curl = ["curl", needsAuthority && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
   const powerShell = [
+    // PowerShell takes curly single quotes for quotes too, so each kind is escaped by doubling it.
     ...Object.entries(variables).map(([name, value]) => value && `$env:RAFTBOARD_${name} = '${value.replace(/['‘’‚‛]/g, "$&$&")}'`),
     needsAuthority && "if (-not $env:RAFTBOARD_CACERT) { $env:RAFTBOARD_CACERT = 'ca.crt' }",
     authenticated && "$env:RAFTBOARD_TOKEN_FILE = $env:RAFTBOARD_CERT = $env:RAFTBOARD_KEY_FILE = $null",

@@ -9,7 +9,8 @@ import { age, badge, card, empty, filters, html, itemsLink, pager, refLink, show
 const FOLDED_FROM = 5;
 
 /**
- * Makes one row of many failures with one reason, and of their claims.
+ * Folds failures with the same reason into one row, if there are at least `least` of them. That row also replaces the events that
+ * claimed or parked the same attempts, and has the failures in `series`.
  * @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]}
  */
 function folded(events, least) {
@@ -28,6 +29,7 @@ export function Events() {
   const { params, scope, counts } = useSession();
   const { kind = "", pattern = scope, before } = params;
   const filter = { pattern, kind: KINDS[kind] ?? kind };
+  // `head` is the newest revision to show.
   const head = Math.min(counts?.rev ?? 0, (Number(before) || Infinity) - 1);
   /** @type {Loaded<import("../feed.js").Tail>} */
   const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, head, previous)), [filter, before], {

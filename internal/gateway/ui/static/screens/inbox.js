@@ -11,12 +11,16 @@ import { badge, card, empty, focusHeading, html, pager, show, tabs } from "../wi
 
 const PAGE = 20;
 
-/** Marks only the messages that the user was shown as read. @param {Session} session @param {Letters} unread */
+/**
+ * Marks messages as read, but only up to the last one that the user was shown.
+ * @param {Session} session @param {Letters} unread
+ */
 async function markRead(session, { messages, more }) {
   try {
     await post(session, "inbox/read", { through: messages.at(-1)?.message });
     session.tell(`Marked ${plural(messages.length, "message")} as read.`);
-    if (!more) focusHeading(); // the button is about to go
+    // With no unread message left, the button that has the focus is about to vanish.
+    if (!more) focusHeading();
   } catch (error) {
     session.tell(`Marking as read failed: ${asProblem(error).message}`);
   }
@@ -37,6 +41,7 @@ function unreadFooter(session, page) {
 export function Inbox() {
   const session = useSession();
   const { show: which = "", after } = session.params;
+  // `which` is "" on the tab of unread messages. The other tab lists all messages, from the first on.
   const from = which ? (after ?? "0") : undefined;
   const on = `${useChanges({ kind: [...KINDS.messages, "invalidate"] })} ${session.unread}`;
   /** @type {Loaded<Letters>} */

@@ -54,7 +54,7 @@ async function loadState(get, key) {
     const { claims } = await get("claims", { pattern: key, state: ["held", "parked", "cancelled", "done"] });
     match = { key, claim: claims[0] };
   }
-  // Readers and attempts have cards of their own.
+  // Readers and attempts have cards of their own, so the rows about them are left out.
   return { why: why.rows.filter((row) => !["read", "before", "runs"].includes(row.what)), landings: why.landings, match };
 }
 
@@ -88,6 +88,7 @@ function summary(match, parents = []) {
         [claim?.question ? "Question to" : "Assigned to"]: claim?.for,
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
+        // `previous` lists the attempts that have ended. The label is "Last began" if the item has had more than one attempt.
         [(claim?.previous?.length ?? 0) > (claim?.status === "held" ? 0 : 1) ? "Last began" : "Began"]: moment(claim?.acquired_at),
         Ended: ["done", "parked", "cancelled"].includes(claim?.status ?? "") && moment(claim?.ended_at),
         "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
@@ -112,7 +113,10 @@ function summary(match, parents = []) {
   );
 }
 
-/** The previews say which versions are the input and the result. @param {Get} get @param {string} key @param {string} [before] */
+/**
+ * Loads a page of the key's versions, and the item with its previews, which say which versions are the input and the result.
+ * @param {Get} get @param {string} key @param {string} [before]
+ */
 async function loadValues(get, key, before) {
   /** @type {[Answer<"getHistory">, Matches]} */
   const [history, { matches }] = await Promise.all([

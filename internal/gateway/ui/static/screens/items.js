@@ -25,7 +25,8 @@ export function Items() {
   const { params, scope, counts } = session;
   const { status, text, holder, failure, after, pattern = scope } = params;
   const filter = { status, text, holder, failure, pattern };
-  // These statuses change without an event, and need no walk through the keys. Any other search looks at every key, so it waits for a change.
+  // Items enter and leave these statuses without an event, and the node finds them without a walk through all keys. So they are
+  // polled. Any other search looks at every key, so it is repeated only after a change.
   const pace = ["held", "stalled", "delayed", ...LANDING_TABS].includes(status)
     ? {}
     : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };

@@ -55,6 +55,7 @@ async function loadItems(get, session) {
  * @param {Matches & {groups?: FailureGroup[]}} found @param {string} [pattern]
  */
 const itemTable = ({ matches, groups = [] }, pattern) =>
+  // `table` returns nothing if there are no groups, and the single items are then listed.
   table(groups, (g) => g.id, [
     ["Status", () => badge("parked"), "status"],
     [
@@ -116,6 +117,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
+  // A trigger has a `cause` while it finds its queue stalled. A schedule is `held_up` while it is due but cannot post.
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
   const overdue = listed.data?.triggers.filter((t) => t.held_up) ?? [];
   const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
@@ -279,10 +281,12 @@ export function Now() {
   const hasStalls = hasQueue && knowsStalls(session);
   const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
   const loadedQueues = useQueues();
+  // The first queue is always shown. The others are shown if they have a rule or items.
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
   const overview = html`${pausedQueues(rows)}
     <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>`;
-  // The overview would fill a phone's screen. It moves in the document, so that the keyboard and screen readers get the same order.
+  // On a phone the overview would fill the screen, so it comes after "Needs you" there. The order changes in the document and not
+  // only in CSS, so that the keyboard and screen readers follow it.
   useWindowEvent("resize");
   const isNarrow = matchMedia("(width < 820px)").matches;
   const needs = show(items, (found) => show(conflicts, (open) => needsYou(found, open, trouble, triggers, budgetsInNeed(rows), session)));

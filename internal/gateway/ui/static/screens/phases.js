@@ -17,6 +17,7 @@ function layOut(phases) {
   const byID = new Map(phases.map((phase) => [phase.id, phase]));
   /** @type {Map<string, {column: number, x: number, y: number}>} */
   const places = new Map();
+  // `heights` has, for each column, the y at which its next box goes.
   /** @type {number[]} */
   const heights = [];
   /** @param {string} id @returns {{column: number, x: number, y: number}} */

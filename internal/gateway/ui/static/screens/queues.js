@@ -8,6 +8,7 @@ import { card, html, itemsLink, show, table } from "../widgets.js";
 
 /** @param {QueueRow} row */
 function state({ pattern, rule, forecast }) {
+  // `other` is the pattern of another queue whose rule holds this queue back.
   const other = forecast?.rule && forecast.rule !== pattern && forecast.rule;
   return html`${rule ? [ruleBadges(rule), lastChange(rule)] : html`<span class="clamp">No rule of its own</span>`}
     ${other && html`<small>${other} ${forecast.unknown ? "is paused" : "limits its rate"}</small>`}`;

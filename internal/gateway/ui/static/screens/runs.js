@@ -8,12 +8,16 @@ import { card, filters, html, itemsLink, pager, show, table } from "../widgets.j
 
 const RUNS_ON_NOW = 5;
 const RUNS_COMPARED = 1000;
-const RUNS_PER_PAGE = 30; // one forecast takes them all
+// One request for a forecast can name this many runs.
+const RUNS_PER_PAGE = 30;
 
 /** @param {Run} run */
 const isUnfinished = ({ counts }) => [counts.ready, counts.held, counts.delayed, counts.blocked].some(Boolean);
 
-/** @param {Run} run */
+/**
+ * Ranks a run: 3 if an item is held, 2 if it is otherwise unfinished, 1 if it has parked items, and else 0.
+ * @param {Run} run
+ */
 const urgency = (run) => (run.counts.held ? 3 : isUnfinished(run) ? 2 : Math.sign(run.counts.parked ?? 0));
 
 /** @param {Get} get @param {Params} query @param {(runs: Run[]) => Run[]} choose */

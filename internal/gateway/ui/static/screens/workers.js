@@ -26,6 +26,7 @@ const lastError = ({ last_error: error }) =>
  * @param {WorkerRow} worker @param {string} [now]
  */
 function stateOf({ held, waiting, last_seen = "", processes }, now = "") {
+  // If all of the worker's processes are in one state, `shared` is that state and `other` is undefined.
   const [shared = "connected", other] = new Set(processes?.map(processState));
   if (!other && shared !== "connected") return shared;
   if (!held && waiting) return "waiting";
