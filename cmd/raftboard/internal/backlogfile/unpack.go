@@ -44,7 +44,7 @@ func (r *reader) readBytes(in io.Reader) (window, error) {
 	return raw, nil
 }
 
-// copyInput is the only pass over the input itself, so what is posted is what was checked.
+// copyInput copies the input to a spool. Nothing else reads the input itself, so what is posted is what was checked.
 func (r *reader) copyInput(in io.Reader) (window, error) {
 	tooLarge := errorAt(0, splitHint, "the input is larger than %d bytes", r.limits.fileBytes)
 	size, modified := fileVersion(in)
@@ -74,7 +74,8 @@ func fileVersion(in io.Reader) (size, modified int64) {
 	return 0, 0
 }
 
-// gunzip unpacks one member after the other, because the library takes padding for a damaged member.
+// gunzip unpacks a gzip file, which consists of one or more compressed streams, called members. It takes them one at a time, because
+// compress/gzip would mistake the padding after a member for a damaged member.
 func (r *reader) gunzip(packed *spool.Spool) (window, error) {
 	defer packed.Close()
 	in, text := bufio.NewReader(packed.Reader()), r.newSpool()
@@ -119,7 +120,8 @@ func (r *reader) mostUnpacked(packed int64) int64 {
 	return min(r.limits.fileBytes, max(r.limits.anyExpansionBytes, maxExpansion*packed))
 }
 
-// checkUnpacked refuses a packed file that has given size bytes, if that is too much.
+// checkUnpacked refuses a packed file that unpacks to too much. size is the number of bytes unpacked so far, and packed is the size of
+// the file.
 func (r *reader) checkUnpacked(size, packed int64, hint string) error {
 	switch most := r.mostUnpacked(packed); {
 	case size <= most:
@@ -148,7 +150,7 @@ func refuseBinary(raw string, found survey) error {
 		{0, gzipMagic, "compressed with gzip twice", "unpack it with gunzip first"},
 		{257, "ustar", "a tar archive", "unpack it, and post the file in it"},
 	} {
-		// Some of these marks are words, with which a text may start too.
+		// Some of these magic strings are words, with which a text may start too. So the input must also have NUL or invalid bytes.
 		if strings.HasPrefix(raw[min(kind.offset, len(raw)):], kind.magic) && (found.nul > 0 || found.invalid > 0) {
 			return errorAt(0, kind.hint, "the input is %s, which this command does not read", kind.name)
 		}

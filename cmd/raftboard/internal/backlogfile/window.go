@@ -30,7 +30,8 @@ func (w *window) view() string {
 	reach := int64(w.r.limits.rowBytes)
 	n := min(w.end-w.at, reach)
 	if int64(len(w.loaded)) < n {
-		w.loaded = "" // frees it for the next one
+		// Dropping the old text first lets its memory be freed while the next stretch is read.
+		w.loaded = ""
 		w.loaded = w.slice(w.at, w.at+reach*3/2)
 	}
 	return w.loaded[:n]
@@ -41,7 +42,8 @@ func (w *window) seesEnd() bool { return w.end-w.at <= int64(w.r.limits.rowBytes
 
 func (w *window) skip(n int) { w.at, w.loaded = w.at+int64(n), w.loaded[min(n, len(w.loaded)):] }
 
-// slice reads the text between two offsets. If the disk fails, it gives spaces, and Read returns that failure.
+// slice reads the text between two offsets. If the disk fails, it pads the text with spaces and records the failure, which this
+// package's function Read returns in the end.
 func (w *window) slice(from, to int64) string {
 	var text strings.Builder
 	n := min(to, w.end) - from
@@ -64,7 +66,8 @@ func (w *window) trimEnd(drop func(rune) bool) {
 	}
 }
 
-// lines yields each line without its line break, and false with the start of one that is longer than a row may be.
+// lines yields each line without its line break, and whether the line is whole. Of a line that is longer than a row may be, it yields
+// only the start, with false.
 func (w window) lines() iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
 		for w.more() {

@@ -45,7 +45,8 @@ func (r *reader) readWorkbook(raw *spool.Spool) error {
 	case s == nil || err != nil:
 		return err
 	}
-	defer r.sheet.noteDifferences() // also after a fault, which they may explain
+	// The notes on how the items differ from the sheet are also given after an error, because they may explain it.
+	defer r.sheet.noteDifferences()
 	s.skipTo(r.opts.HeaderLine)
 	return r.readTable(r.layoutWith(*s))
 }
@@ -119,7 +120,8 @@ func copyToFolder(raw *spool.Spool, unpacked int64) (dir string, err error) {
 	return dir, nil
 }
 
-// checkRoom is needed because the library ignores a failed write to its temporary files, and then gives wrong cells.
+// checkRoom fails unless dir has that many bytes free. The check is needed because excelize ignores a failed write to its temporary
+// files, and then gives wrong cells.
 func checkRoom(dir string, bytes int64) error {
 	free, err := platform.DiskFree(dir)
 	if err != nil {
@@ -172,7 +174,7 @@ func (r *reader) sheetRows(book *openBook, sheet string) (*scanner, error) {
 			}
 			size += bytesPerCell + int64(len(row[i]))
 		}
-		// One far cell makes a wide row.
+		// A single cell far to the right makes a row of many empty cells, so even a small file can unpack to too much.
 		if err := r.checkUnpacked(size, book.packedBytes, saveAsCSVHint); err != nil {
 			return nil, err
 		}
@@ -197,8 +199,8 @@ func appendRecord(record []byte, cells []string) []byte {
 	return append(record, '\n')
 }
 
-// chooseSheet returns the sheet that the options name, or else the only visible one with data, or with
-// the columns that they name.
+// chooseSheet returns the sheet that --sheet names, or else the only visible sheet with data. If several have data, it returns the only
+// one that has all the columns that the options name. It returns "" if no visible sheet has data.
 func (r *reader) chooseSheet(book *openBook) (string, error) {
 	sheets := book.GetSheetList()
 	if r.opts.Sheet != "" {

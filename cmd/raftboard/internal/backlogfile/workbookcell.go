@@ -33,8 +33,8 @@ const lastDay = 2_958_465 // 9999-12-31
 
 // cellReader turns cells into text that does not depend on the locale or on how many digits a cell shows.
 //
-// The library's rows carry no types. So each number format of the workbook is replaced with one that
-// prints only its kind, and every cell is read both as stored and as formatted.
+// The rows that the library excelize returns do not say whether a number is a date. So each date or time format of the workbook is
+// replaced with a format that prints only its kind, such as "date", and every cell is read both as stored and as formatted.
 type cellReader struct {
 	epoch time.Time
 	long  tally // numbers of more than 15 digits
@@ -69,7 +69,8 @@ func newCellReader(book *excelize.File) (*cellReader, error) {
 		code := codes[id]
 		if kind := kindOf(id, code); kind != "" {
 			code = fmt.Sprintf(`"%s";"%[1]s";"%[1]s"`, kind)
-		} else if len(code) < 2 || strings.Trim(code, "0") != "" { // a format such as 00000 gives an id its zeros
+			// Every other format is dropped, unless it is all zeros: a format such as 00000 gives an id its leading zeros.
+		} else if len(code) < 2 || strings.Trim(code, "0") != "" {
 			styles.CellXfs.Xf[i].NumFmtID = nil
 			continue
 		}
@@ -93,8 +94,11 @@ var digitCode = lazyregexp.New(`[0#?@]|general|standard`)
 // clockCode is a constant: it matches what makes a format a date or time although it has zeros, as ss.000 and h:00 do.
 var clockCode = lazyregexp.New(`yy|\b[dmhs]*(dd|hh|ss)[dmhs]*\b|\b[hm]+:[0ms]|\bs[.,]0`)
 
-// dateLetters returns the part of a format that spells a date or time, or "" for a number. Programs write units without
-// quotes, as in 0.00 USD, so letters alone prove nothing. The first section that shows an ordinary value decides.
+// dateLetters returns a date or time format without its literal text, or "" for a format of numbers. elapsed is true if the format
+// counts beyond a day, as [h]:mm does.
+//
+// Programs write units without quotes, as in 0.00 USD, so letters alone prove nothing. A format has sections that are separated by
+// semicolons. The first section that shows an ordinary value decides.
 func dateLetters(code string) (letters string, elapsed bool) {
 	bare := literalCode.ReplaceAllStringFunc(strings.ToLower(code), func(literal string) string {
 		switch {
@@ -108,7 +112,8 @@ func dateLetters(code string) (letters string, elapsed bool) {
 	})
 	for section := range strings.SplitSeq(bare, ";") {
 		switch {
-		case strings.Contains(section, "="): // it is for a single value
+		// A section with a condition such as [=0] applies to a single value, so it is skipped.
+		case strings.Contains(section, "="):
 		case digitCode.MatchString(section) && !clockCode.MatchString(section):
 			return "", false
 		case strings.ContainsAny(section, "ymdhs"):
@@ -174,7 +179,8 @@ func (c *cellReader) timeText(days float64, kind string) string {
 		return fmt.Sprintf("%s%d:%s", sign, ms/3_600_000, time.UnixMilli(ms).UTC().Format("04:05.999"))
 	}
 	at := time.UnixMilli(c.epoch.UnixMilli() + ms).UTC()
-	if c.epoch.Year() < 1900 && 1 <= days && days < 60 { // spreadsheets count a 29 February 1900
+	// Spreadsheets count a 29 February 1900, which did not exist, so the days before it are off by one.
+	if c.epoch.Year() < 1900 && 1 <= days && days < 60 {
 		at = at.AddDate(0, 0, 1)
 	}
 	switch {

@@ -65,9 +65,10 @@ type sheetLayout struct {
 	r          *reader
 	header     []string
 	headerLine int
-	steers     []bool // by column: a flag such as --priority-from reads it, and it gives neither the key nor the id
-	linkNames  map[int]string
-	hidden     tally
+	// steers is true for each column that a flag such as --priority-from reads, unless the column gives the key or the id.
+	steers    []bool
+	linkNames map[int]string
+	hidden    tally
 }
 
 func (s *sheetLayout) begin(line int, header []string) {
@@ -90,7 +91,8 @@ func (s *sheetLayout) begin(line int, header []string) {
 	}
 }
 
-// enter must see every row below the header, because a merged range may start in one that is skipped.
+// enter moves on to a row, and records the text of each merged range that starts there. It must be called for every row below the
+// header, because a merged range may start in a row that is skipped.
 func (s *sheetLayout) enter(line int, cells []string) {
 	s.links.enter(line)
 	s.merges.enter(line)
@@ -108,16 +110,19 @@ func (s *sheetLayout) skipsRow(line int) bool {
 	return s.hiddenRows[line] && s.r.opts.SkipHidden
 }
 
-// fillMerged returns the cells of a row's value, and those that the flags read.
+// fillMerged applies the merged ranges to a row. It returns the cells twice: stored goes into the item's value, and seen is what flags
+// such as --priority-from read.
 func (s *sheetLayout) fillMerged(line int, cells []string) (stored, seen []string) {
 	stored = append(cells, make([]string, max(0, len(s.header)-len(cells)))...)
 	seen = slices.Clone(stored)
 	for i := range s.header {
 		switch merge := s.merges.at(line, i); {
+		// There is nothing to fill if the cell is not merged, if its range starts in or above the header, or if it has the text already.
 		case merge == nil, merge.top <= s.headerLine, merge.text == stored[i]:
 		case s.r.opts.FillMerged:
 			stored[i], seen[i] = merge.text, merge.text
-		case s.steers[i] && s.steers[merge.left]: // a heading that spans the table is no priority
+		// The range must also start in a column that such a flag reads, or a heading that spans the table would be read as a priority.
+		case s.steers[i] && s.steers[merge.left]:
 			seen[i] = merge.text
 			s.found[mergedSteering].add(line, i)
 		default:
@@ -138,7 +143,8 @@ func (s *sheetLayout) skipsCell(line, column int, cell string) bool {
 	return s.hiddenColumns[column] && s.r.opts.SkipHidden
 }
 
-// appendLink appends the member for a cell's hyperlink to a row's value, if the options ask for it.
+// appendLink appends the address of a cell's hyperlink to a row's JSON value, as a member of its own, if --links is given. Without that
+// flag, it counts the links whose address the cell's text does not show.
 func (s *sheetLayout) appendLink(value []byte, line, column int, cell string) []byte {
 	switch link := s.links.at(line, column); {
 	case link == nil, link.text == "":
@@ -151,7 +157,8 @@ func (s *sheetLayout) appendLink(value []byte, line, column int, cell string) []
 	return value
 }
 
-// linkName ends with _link, so it differs from the numbered names that memberNames makes.
+// linkName returns the name of the JSON member that holds a column's hyperlink. The name ends with _link, so it cannot clash with the
+// numbered names that memberNames makes for the columns themselves.
 func (s *sheetLayout) linkName(column int) string {
 	if s.linkNames[column] == "" {
 		name := cmp.Or(s.header[column], fmt.Sprint("column_", column+1))

@@ -59,7 +59,7 @@ func (d difference) note() string {
 	}[d]
 }
 
-// differences is a set.
+// differences is a set of difference values, with one bit for each.
 type differences uint32
 
 func (set *differences) setIf(d difference, holds bool) {

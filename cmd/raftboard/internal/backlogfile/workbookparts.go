@@ -130,7 +130,7 @@ func charsetReader(label string, in io.Reader) (io.Reader, error) {
 // relation is a part's reference to another part or to an address.
 type relation struct{ kind, target string }
 
-// relations returns those of a part by their ids.
+// relations returns the relations of the named part, by their ids.
 func (a *archive) relations(name string) (map[string]relation, error) {
 	found := map[string]relation{}
 	return found, a.eachElement(path.Join(path.Dir(name), "_rels", path.Base(name)+".rels"), func(e element) error {

@@ -101,13 +101,14 @@ func (s styleSheet) cellStyles() []cellStyle {
 		styles[i] = styleOf(cell.Format, codes[cell.Format])
 		styles[i].font = elementAt(s.Fonts, cell.Font).differences()
 	}
-	if len(styles) > 0 && styles[0].kind != "" { // the library never applies the first style
+	// The library excelize never applies the first style, so a date in that style is read as a plain number.
+	if len(styles) > 0 && styles[0].kind != "" {
 		styles[0].kind, styles[0].changesNumber = "", true
 	}
 	return styles
 }
 
-// elementAt returns the zero value for an index that a file should not have.
+// elementAt returns list[i], or the zero value if the index is out of range, as it may be in a damaged file.
 func elementAt[T any](list []T, i int) (element T) {
 	if 0 <= i && i < len(list) {
 		return list[i]
@@ -137,7 +138,7 @@ func styleOf(id int, code string) cellStyle {
 	return s
 }
 
-// ofNumber tells how a number in this style differs from what cellReader makes of it.
+// ofNumber tells how a number, as the sheet shows it in this style, differs from the text that is posted for it.
 func (s cellStyle) ofNumber(n float64) (found differences) {
 	survives := func(format byte, digits int) bool {
 		shown, _ := strconv.ParseFloat(strconv.FormatFloat(n, format, digits, 64), 64)

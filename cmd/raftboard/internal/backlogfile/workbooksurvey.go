@@ -46,7 +46,8 @@ func surveyBook(a *archive) (*bookSurvey, error) {
 		return nil
 	}
 	err = errors.Join(err, a.eachElement(a.main, visit), a.eachElement("xl/sharedstrings.xml", visit))
-	unbounded := *a // years of copying between workbooks leave very many styles
+	// The styles are read as one element, without the usual limit on its size. Years of copying between workbooks leave very many.
+	unbounded := *a
 	unbounded.elementBytes = a.unpacked
 	err = errors.Join(err, unbounded.eachElement("xl/styles.xml", visit))
 	b.styles = b.styleSheet.cellStyles()
@@ -84,7 +85,7 @@ func (b *bookSurvey) surveySheet(name string) (s *sheetSurvey, err error) {
 	}
 	for _, related := range s.relations {
 		if related.kind == "comments" || related.kind == "drawing" { // a threaded comment is stored as a plain one too
-			// These parts hold no cell, so a fault in one costs only its note.
+			// These parts hold no cell. If one is damaged, the user only misses the note that comments or pictures are not posted.
 			_ = b.eachElement(partName(part, related.target), s.visitAttachment)
 		}
 	}
@@ -121,7 +122,8 @@ func (s *sheetSurvey) visit(e element) error {
 	case "c":
 		return s.visitCell(e, elementAt(s.book.styles, number("s")))
 	case "row":
-		if line := number("r"); line != 0 && line <= s.line { // the library joins it to the row before
+		// The library excelize joins a row whose number is out of order to the row before it.
+		if line := number("r"); line != 0 && line <= s.line {
 			s.found[misplaced].add(line, 0)
 		} else {
 			s.line, s.lineBytes = max(line, s.line+1), 0
@@ -197,7 +199,8 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 		found |= style.font | style.ofValue(kind, value)
 		found.setIf(misplaced, s.column <= previous)
 	}
-	if cell.Formula != nil { // an empty text is a result, but an empty number is not
+	// A formula has a stored result if the cell has content. An empty text (type "str") counts too, but an empty number does not.
+	if cell.Formula != nil {
 		found |= s.visitFormula(*cell.Formula, text.bytes > 0 || kind == "str" && len(cell.Values) > 0)
 	}
 	for d := range s.found {
@@ -210,7 +213,8 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 
 func (s *sheetSurvey) visitFormula(formula string, hasResult bool) (found differences) {
 	found.setIf(uncomputed, !hasResult)
-	found.setIf(staleResult, hasResult) // only the end of the sheet shows whether this counts
+	// Every result is counted as stale for now. surveySheet drops that count at the end, unless the sheet needs recalculating.
+	found.setIf(staleResult, hasResult)
 	found.setIf(volatileResult, hasResult && volatileFormula.MatchString(formula))
 	if link := literalLink.FindStringSubmatch(formula); link != nil {
 		s.links.add(area{top: s.line, bottom: s.line, left: s.column, right: s.column, text: link[1]})
@@ -220,7 +224,8 @@ func (s *sheetSurvey) visitFormula(formula string, hasResult bool) (found differ
 	return found
 }
 
-// ofValue takes the type and the content of a cell as the sheet stores them.
+// ofValue tells how a cell's posted value differs from what the sheet shows. kind and value are the cell's type and content in the XML:
+// "e" is an error, "s", "str" and "inlineStr" are texts, and "n" or no type is a number.
 func (s cellStyle) ofValue(kind, value string) (found differences) {
 	switch kind {
 	case "e":

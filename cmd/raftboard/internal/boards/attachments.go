@@ -75,7 +75,8 @@ func checkedText(total *wirepb.CheckAttachmentsResponse) string {
 	return strings.Join(lines, "\n")
 }
 
-// lostFiles counts each content once, as the store does, however many versions refer to it.
+// lostFiles returns an error that counts the missing or damaged files, or nil if there are none. Its message begins with lead. Like the
+// store, it counts equal content once, however many versions refer to it.
 func (a *app) lostFiles(lead string, problems []*wirepb.AttachmentProblem) error {
 	lost := map[string]bool{}
 	for _, p := range problems {
@@ -88,7 +89,7 @@ func (a *app) lostFiles(lead string, problems []*wirepb.AttachmentProblem) error
 		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to a new key; then run {attachments-check --verify}")}
 }
 
-// checkRestored looks for the files of boards that have just been restored.
+// checkRestored checks that the store has the attached files of boards that have just been restored.
 func (a *app) checkRestored(ctx context.Context, boards []string) error {
 	var lost []*wirepb.AttachmentProblem
 	for _, name := range boards {
@@ -106,7 +107,7 @@ func (a *app) checkRestored(ctx context.Context, boards []string) error {
 	return a.lostFiles("the restore is complete, but ", lost)
 }
 
-// references are the sizes of the different files that a backup names, by their hashes.
+// references maps the SHA-256 of each attached file that a backup refers to, to the file's size.
 type references map[string]uint64
 
 func (refs references) take(r *boardpb.SnapshotRecord) error {
@@ -117,7 +118,8 @@ func (refs references) take(r *boardpb.SnapshotRecord) error {
 	return nil
 }
 
-// noteReferences keeps anybody from taking a backup for a copy of the attached files. It adds their number to the answer.
+// noteReferences warns that a backup holds only references to the attached files, not their content. It returns the command's answer
+// with the number and the total size of those files added.
 func (a *app) noteReferences(refs references, answer render.Object) render.Object {
 	if len(refs) == 0 {
 		return answer

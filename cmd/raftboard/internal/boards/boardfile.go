@@ -49,7 +49,7 @@ raftboard board snapshot vega --to vega.jsonl`,
 	return c
 }
 
-// replayHint ends the error for a file that exists already.
+// replayHint returns the end of the hint that the user gets if the file to be saved exists already.
 func replayHint(path string) string {
 	return "; raftboard board replay " + hint.Quote(path) + " shows what it is"
 }
@@ -71,7 +71,7 @@ func (a *app) exportOf(ctx context.Context, export exporter, head *savedBoard) u
 	}}
 }
 
-// saveExport writes a board to a new file, which is checked before it counts, or to standard output.
+// saveExport writes a board to standard output or to a new file. The file appears only after it has been checked.
 func (a *app) saveExport(ctx context.Context, export exporter, path string, compress *compression) error {
 	var head savedBoard
 	if err := a.console.Save(path, replayHint(path), compress.of(a.exportOf(ctx, export, &head))); err != nil {
@@ -98,11 +98,13 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 	r, sent := c.CloseBoard(ctx, name)
 	_, err := cli.Settled(r, sent)
 	switch {
+	// The close was forbidden or never proposed, so the board is known to be open.
 	case errors.Is(sent, client.ErrForbidden), errors.Is(sent, client.ErrNotDone):
 		if toFile { // the board is still open, and the copy would block the next try
 			_ = os.Remove(path)
 		}
 		return err
+	// After any other error, the board may or may not be closed. The warnings below say how to finish.
 	case err != nil:
 	case toFile:
 		err = userfile.Replace(path, export)

@@ -128,7 +128,7 @@ raftboard board create gemini --schema schema.json`,
 	return c
 }
 
-// admin sends a command about boards and prints its answer.
+// admin sends a command about boards and prints its answer. did is the text for a success, such as "created board x".
 func (a *app) admin(ctx context.Context, did string, send func(*client.Client) (*boardpb.Result, error)) error {
 	c, err := a.remote.Connect(ctx)
 	if err != nil {

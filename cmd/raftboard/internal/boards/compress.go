@@ -27,7 +27,8 @@ func (z *compression) declare(c *cobra.Command) {
 	checkCount := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
 		for _, arg := range args {
-			if z.flag.Changed && (arg == "zstd" || arg == "gzip") { // it would become the name of a file or a board
+			// The user meant the word as the method of --compress, but it would become the name of a file or a board.
+			if z.flag.Changed && (arg == "zstd" || arg == "gzip") {
 				return exitcode.Usagef("leave out the word "+arg, "--compress takes no method, and always uses zstd")
 			}
 		}
@@ -35,7 +36,7 @@ func (z *compression) declare(c *cobra.Command) {
 	}
 }
 
-// decide follows the name of the file, unless the flag was given.
+// decide turns compression on if the file's name ends in .zst or .zstd, unless --compress was given.
 func (z *compression) decide(console *cli.Console, path string) error {
 	ending := strings.ToLower(filepath.Ext(path))
 	if !z.flag.Changed {
@@ -50,7 +51,7 @@ func (z *compression) decide(console *cli.Console, path string) error {
 	return nil
 }
 
-// of returns the content as it is saved. Its check unpacks what was written.
+// of wraps the content so that it is written compressed and unpacked for its check. Without compression, it returns plain.
 func (z *compression) of(plain userfile.Content) userfile.Content {
 	if !z.on {
 		return plain

@@ -68,7 +68,7 @@ func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string,
 	return true, exitcode.Usagef(con.Hint("{schema} lists the namespaces"), "%q names no %s of this board", target, kind)
 }
 
-// names tells whether a pattern is that of a namespace, or ends with ** and covers it.
+// names tells whether a pattern selects a namespace: it equals the namespace's own pattern, or it ends with ** and covers that.
 func names(pattern string, ns *boardpb.Namespace) bool {
 	given, why := state.ParsePattern(pattern)
 	own, _ := state.ParsePattern(ns.GetPattern())
@@ -76,8 +76,8 @@ func names(pattern string, ns *boardpb.Namespace) bool {
 	return pattern == ns.GetPattern() || isRecursive && given.Covers(own)
 }
 
-// declareNamespace takes PATTERN:mode, PATTERN:writer and PATTERN:purpose. The mode adds the namespace if the
-// board lacks it. It tells whether the target is one of the three.
+// declareNamespace applies a setting whose target is PATTERN:mode, PATTERN:writer or PATTERN:purpose. Setting the mode adds the
+// namespace if the board lacks it. known is false for any other target.
 func declareNamespace(s *boardpb.BoardSettings, target, value string) (known bool, err error) {
 	pattern, name, _ := strings.Cut(target, ":")
 	if name != "mode" && name != "writer" && name != "purpose" {
@@ -115,8 +115,8 @@ func namespaceSettingLines(s *boardpb.BoardSettings) (lines []string) {
 	return lines
 }
 
-// changedQueues has a line for each setting of queues that was given without a pattern. Such a setting looks like one of
-// the whole board, but each namespace stores its own.
+// changedQueues returns a line of output for each queue setting in args that was given without a pattern. The line lists the queues that
+// were changed. Such a setting looks as if it applied to the whole board, but each namespace stores its own.
 func changedQueues(s *boardpb.BoardSettings, args []string) (lines string) {
 	var queues []string
 	for _, ns := range s.GetNamespaces() {
@@ -133,7 +133,8 @@ func changedQueues(s *boardpb.BoardSettings, args []string) (lines string) {
 	return lines
 }
 
-// noteUnchangedTwins says when a setting of claims/* leaves the nested items as they are.
+// noteUnchangedTwins warns if args change a setting of a namespace such as claims/*, and the board also has its twin for nested keys,
+// claims/*/**. The twin keeps its own value of the setting.
 func (a *app) noteUnchangedTwins(s *boardpb.BoardSettings, args []string) {
 	for _, arg := range args {
 		pattern, setting, _ := strings.Cut(arg, ":")

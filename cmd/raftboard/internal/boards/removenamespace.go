@@ -17,8 +17,9 @@ import (
 
 const removalReason = "its namespace is being removed"
 
-// removeNamespace first asks for the removal alone. The board looks for keys last, so nothing is deleted
-// if the removal would be refused anyway, as for a missing role or a trigger.
+// removeNamespace removes a namespace. It first tries that without deleting anything, and deletes the namespace's keys only if the board
+// refuses because of them. The board checks for keys last, so nothing is deleted if the removal would be refused for another reason,
+// such as a missing role or a trigger.
 func (a *app) removeNamespace(ctx context.Context, pattern string, confirm cli.ConfirmFlags) error {
 	var removed *boardpb.Namespace
 	remove := func(s *boardpb.BoardSettings) error {
@@ -51,7 +52,8 @@ func (a *app) removeNamespace(ctx context.Context, pattern string, confirm cli.C
 	return a.console.PrintResult(r, fmt.Sprintf("removed the namespace %s of board %s", pattern, a.g.Board))
 }
 
-// refusedForKeys tells whether the board refused settings because they would strand the keys that it counts in Got.
+// refusedForKeys tells whether the board refused new settings because they would leave existing keys without a namespace. The field Got
+// of such a refusal is the number of those keys.
 func refusedForKeys(err error) bool {
 	refused, is := errors.AsType[*exitcode.Refused](err)
 	return is && refused.Result.GetCode() == boardpb.Code_CODE_WRONG_STATE && refused.Result.GetGot() > 0
@@ -87,10 +89,11 @@ func (a *app) emptyNamespace(ctx context.Context, ns *boardpb.Namespace) error {
 	}
 }
 
-// removeItems leaves the results that lie in other namespaces.
+// removeItems cancels and purges all items that match the pattern. It keeps the results that are stored in other namespaces.
 func removeItems(ctx context.Context, b *client.Board, pattern string) error {
 	unfinished := client.Selection{Pattern: pattern}
-	if !strings.Contains(pattern, "*") { // as a pattern, a key that is done would be refused
+	// A pattern without * is a single key. Given as a pattern, it would be refused if its item is done, so it is given as a key.
+	if !strings.Contains(pattern, "*") {
 		unfinished = client.Selection{Keys: []string{pattern}}
 	}
 	if _, err := b.Cancel(ctx, unfinished, client.CancelOptions{Reason: removalReason}); err != nil {
@@ -99,6 +102,7 @@ func removeItems(ctx context.Context, b *client.Board, pattern string) error {
 	if err := releaseClaims(ctx, b, pattern); err != nil {
 		return err
 	}
+	// The empty options purge the items that are done.
 	for _, finished := range []client.PurgeOptions{{Cancelled: true}, {Parked: true}, {}} {
 		finished.KeepResults = true
 		if _, err := b.Purge(ctx, pattern, finished); err != nil {
@@ -108,7 +112,7 @@ func removeItems(ctx context.Context, b *client.Board, pattern string) error {
 	return nil
 }
 
-// releaseClaims ends the claims of keys that were never posted, which cannot be cancelled.
+// releaseClaims ends the leases on keys that were claimed without having been posted as items. Cancel cannot end those.
 func releaseClaims(ctx context.Context, b *client.Board, pattern string) error {
 	for after := ""; ; {
 		held, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, After: after}, client.ReadOptions{})
@@ -126,7 +130,8 @@ func releaseClaims(ctx context.Context, b *client.Board, pattern string) error {
 	}
 }
 
-// noteRemainingRules speaks up, because a pause or a limit would apply again if the namespace came back.
+// noteRemainingRules lists the queue rules, such as a pause or a limit, that outlive a removed namespace. They would apply again if the
+// namespace came back.
 func (a *app) noteRemainingRules(ctx context.Context, pattern string) {
 	b, err := a.remote.Board(ctx)
 	if err != nil { // the namespace is removed, so an error would mislead

@@ -24,12 +24,15 @@ const (
 // a restore.
 type budgetForecast struct {
 	budget uint64 // 0 if the cluster has none
-	limit  uint64 // how far a restore may fill it
-	size   uint64
+	// limit is the most that a restore may fill. It includes reserves beyond the budget.
+	limit uint64
+	size  uint64
 }
 
 type restoreForecast struct{ memory, disk budgetForecast }
 
+// forecastRestore predicts the size of all boards after a restore. there holds the cluster's present boards by name, and saved the
+// boards to be restored. Below feature level 3, a cluster has no budgets.
 func forecastRestore(cluster *boardpb.ClusterRecord, there map[string]*wirepb.BoardRow, saved []*storedBoard) (f restoreForecast) {
 	if cluster.GetLevel() < state.Level3 {
 		return f
@@ -85,8 +88,11 @@ func (u *upload) explainNoRoom(err error, forecast restoreForecast, saved []*sto
 	}
 	name := missing[0] // the boards go in order
 	r, old := proto.CloneOf(refused.Result), u.there[name]
+	// kept is the size of the old board, as the exceeded budget counts it.
 	var kept uint64
-	var deletingHelps bool // only the upload needs room beside the old board
+	// While it is uploaded, a board needs room beside the old board that it replaces. deletingHelps is true if the boards would fit once
+	// the old one is gone.
+	var deletingHelps bool
 	switch r.GetField() {
 	case boardpb.FieldMemoryBudget:
 		kept, r.Hint = old.GetMemoryBytes(), u.console.Hint(raiseMemoryBudget)

@@ -13,7 +13,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// An upload says how far it is after each progressBytes, and later whenever it has grown by a quarter.
+// An upload reports its progress each time that it has sent another progressBytes, or another quarter of what it had sent at the last
+// report, whichever is more.
 const progressBytes = 16 << 20
 
 // upload sends the boards of a file, one after the other.

@@ -59,7 +59,8 @@ func (a *app) printRoom(ctx context.Context) error {
 	return nil
 }
 
-// hasToken only decides on a suggestion, so it is false if the cluster cannot be asked.
+// hasToken tells whether the principal has a credential. It is false if the cluster cannot be asked, because only a suggestion depends
+// on it.
 func (a *app) hasToken(ctx context.Context, principal string) bool {
 	c, err := a.remote.Connect(ctx)
 	if err != nil {
@@ -69,7 +70,8 @@ func (a *app) hasToken(ctx context.Context, principal string) bool {
 	return slices.ContainsFunc(answer.GetCluster().GetCredentials(), func(c *boardpb.Credential) bool { return c.Principal == principal })
 }
 
-// sizeAndLimit names a budget that is used up, because the board's limit would then be just its size.
+// sizeAndLimit returns a text such as "3 MiB of 1 GiB". If a budget of the cluster is used up, the board's limit is just its present
+// size, so the text names that budget instead.
 func sizeAndLimit(board *wirepb.DescribeAnswer) string {
 	bytes, limit := board.GetHead().GetLiveBytes(), jsonform.LimitBytes(board)
 	isOwnLimit := limit == jsonform.EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes()
@@ -82,7 +84,7 @@ func sizeAndLimit(board *wirepb.DescribeAnswer) string {
 	return render.Bytes(bytes) + ", and the cluster's memory budget is used up"
 }
 
-// printBudgets follows a table of sizes, on standard error so that the table stays all of the output.
+// printBudgets prints the cluster's budgets after a table of sizes. It uses standard error, so that standard output has only the table.
 func (a *app) printBudgets(ctx context.Context) {
 	status, err := a.remote.AskStatus(ctx, true)
 	if err != nil {

@@ -58,7 +58,8 @@ func (a *app) notePipedInMemory(cause error) {
 
 func readSnapshot(r io.Reader, each recordFunc) (*boardpb.SnapshotHeader, error) {
 	in := bufio.NewReader(r)
-	head, _ := in.Peek(4) // the next read meets an error again
+	// An error can be ignored here, because the next read gets it again.
+	head, _ := in.Peek(4)
 	beginsAsText := userfile.MarkedEncoding(string(head)) != nil
 	header, err := fsm.ReadSnapshot(node.BehindSeal(in), each)
 	if err != nil && beginsAsText {
@@ -74,7 +75,8 @@ type storedBoard struct {
 	digest    [16]byte
 	records   int
 	liveBytes uint64
-	tally     *state.Tally // of its file
+	// tally is shared by all boards of the same file.
+	tally *state.Tally
 }
 
 // contents adds up the boards of a file.
@@ -147,7 +149,8 @@ func (s *savedBoard) prove(r io.Reader) (err error) {
 // errEnough ends a reading before the end of the file.
 var errEnough = errors.New("no more records are needed")
 
-// eachRecord reads some boards of a proved file again, in their order there. It calls ended after the records of each.
+// eachRecord reads a file again after it has been checked, and calls each for every record of the given boards. The boards must be in
+// the file's order. It calls ended after the last record of each board.
 func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func(*storedBoard) error) error {
 	if len(boards) == 0 {
 		return nil
@@ -169,6 +172,7 @@ func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func
 	}
 	err := f.Read(func(r io.Reader) error { return f.parse(r, take) }, f.damaged)
 	switch {
+	// A callback has failed, or all boards were read. Either way, err only says that take has stopped the reading.
 	case failed != nil, len(boards) == 0:
 		return failed
 	case err == nil:

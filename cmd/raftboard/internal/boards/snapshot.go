@@ -79,7 +79,7 @@ func (a *app) staleBackup() bool {
 	return stale
 }
 
-// saveSnapshot writes a snapshot to a new file, checked before it counts.
+// saveSnapshot writes a snapshot to standard output or to a new file. The file appears only after it has been checked.
 func (a *app) saveSnapshot(ctx context.Context, path string, compress *compression) error {
 	c, err := a.remote.Cluster(ctx)
 	if err != nil {

@@ -117,7 +117,8 @@ func readsNote(c *boardpb.Counters) string {
 	return "up to a second ago"
 }
 
-// reclaimNote tells leases that are too short from workers that die: by whether the old holder was heard from.
+// reclaimNote says why leases ran out. If their holders were heard from afterwards, the leases may be too short. Otherwise the workers
+// died.
 func reclaimNote(s *wirepb.StatsAnswer) string {
 	c := s.GetCounters()
 	switch {
@@ -130,10 +131,9 @@ func reclaimNote(s *wirepb.StatsAnswer) string {
 	return fmt.Sprintf("%d leases ran out, no holder was heard from afterwards: workers died", c.GetExpiries())
 }
 
-// addFlagsToAdvice rewrites the node's advice so that its commands carry the flags of this call, such as
-// --board. For that, the node sends each text's template, its wording. An older node sends none, so this
-// program builds the one for the advice that removes data. If that fails, the advice ends with a note that
-// names the flags.
+// addFlagsToAdvice rewrites the node's advice so that the commands in it carry the flags of this call, such as --board. It needs the
+// template of each text, called a wording, which the node sends along. An older node sends none, so this function builds the wording of
+// the advice on removing data itself. Advice without a wording gets a note at its end that names the flags.
 func (a *app) addFlagsToAdvice(ctx context.Context, s *wirepb.StatsAnswer) {
 	wordings := s.GetAdviceWordings()
 	if len(wordings) < len(s.GetAdvice()) {

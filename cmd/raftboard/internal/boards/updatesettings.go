@@ -54,7 +54,8 @@ func (a *app) changeSettings(ctx context.Context, args []string) error {
 	return a.console.PrintResult(r, "changed the settings of board "+a.g.Board+changedQueues(sent, args))
 }
 
-// replaceSettings does not try again after a conflict, because the file would undo the other change.
+// replaceSettings replaces all settings with those of a file. If somebody else changes them meanwhile, it does not try again, because
+// that would undo the other change.
 func (a *app) replaceSettings(ctx context.Context, file string) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {

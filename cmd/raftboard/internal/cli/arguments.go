@@ -30,10 +30,12 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		err = cmp.Or(err, userfile.CheckText(what, f.Value.String()))
 	})
 	placeholders := strings.Fields(cmd.Use)[1:]
+	// Drop the arguments that need no check. Those of a child's command line (CMD in the usage) are among them.
 	switch {
 	case cmd.Annotations[anyBytesNote] != "":
 		args = nil
-	case strings.Contains(cmd.Use, "[-- CMD") && cmd.ArgsLenAtDash() < 0: // no command was given
+	// The child's command line is optional and was not given, so all arguments are checked.
+	case strings.Contains(cmd.Use, "[-- CMD") && cmd.ArgsLenAtDash() < 0:
 	case strings.Contains(cmd.Use, "CMD"):
 		args = args[:max(cmd.ArgsLenAtDash(), 0)]
 	}
@@ -42,7 +44,8 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		if len(placeholders) > 0 {
 			placeholder = strings.Trim(placeholders[min(i, len(placeholders)-1)], "[]…")
 		}
-		isValue := strings.Contains(placeholder, "@FILE") // whoever reads it checks it
+		// The code that reads such a value checks it.
+		isValue := strings.Contains(placeholder, "@FILE")
 		if !isValue && !strings.HasPrefix(placeholder, "FILE") && !strings.HasPrefix(arg, "@") {
 			err = cmp.Or(err, userfile.CheckText(fmt.Sprintf("argument %d (%s)", i+1, placeholder), arg))
 		}

@@ -11,7 +11,8 @@ import (
 // ProcessColumns are the heads of ProcessCells.
 func ProcessColumns() []render.Column { return render.Cols("HOST", "PID", "+SLOT", "QUIET") }
 
-// ProcessCells say where a process runs, and for how long its attempt has not printed. Either argument may be nil.
+// ProcessCells returns the table cells that say where a job's process runs, and for how long the job has printed nothing. The slot is
+// the job's number among those that its worker runs at once. Either argument may be nil.
 func ProcessCells(p *boardpb.Process, running *wirepb.AttemptRow) []render.Cell {
 	var pid, slot, quiet string
 	if p.GetPid() > 0 {

@@ -20,8 +20,8 @@ import (
 // This file starts the child processes of commands such as work, run and lock, and gives them the environment with
 // which their own raftboard calls reach the same board under the same name.
 
-// impliedNameVariable holds a copy of RAFTBOARD_AS if the user did not choose that name, but it was taken from the
-// credential to tell the child who it is. A child does not send such a name to the nodes, which would refuse it if the
+// impliedNameVariable marks a child's RAFTBOARD_AS as a name that the user did not choose, by holding the same value. Such a name comes
+// from the credential, and only tells the child who it is. The child does not send it to the nodes, because they would refuse it if the
 // child used another credential.
 const impliedNameVariable = "RAFTBOARD_AS_IMPLIED"
 
@@ -31,12 +31,14 @@ func (rem *Remote) LearnName(ctx context.Context) error {
 	if g.As != "" || !g.HasCredential() {
 		return nil
 	}
+	// The token comes from a profile, which also records whose it is.
 	if g.login.token {
 		g.impliedName = g.login.profile.Principal
 		return nil
 	}
 	name, err := rem.Me(ctx)
-	if state.CheckName(name) == "" { // the name in a node's certificate is reserved, so a script could not send it with curl
+	// Only a valid name is passed on. The name in a node's certificate is reserved, so a script could not send it with curl.
+	if state.CheckName(name) == "" {
 		g.impliedName = name
 	}
 	return err
@@ -61,7 +63,8 @@ func (rem *Remote) QuickConnectionEnv(ctx context.Context) []string {
 func (g *Globals) identityEnv() []string {
 	as := cmp.Or(g.As, g.impliedName)
 	if as == "" && !g.HasCredential() { // HTTP does not know the system's user
-		as, _ = g.WhoAmI() // the connection has checked it
+		// Connecting has already shown that WhoAmI does not fail.
+		as, _ = g.WhoAmI()
 	}
 	return append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as, impliedNameVariable+"="+g.impliedName,
 		profile.Variable+"="+profile.None, g.pinEnv())
@@ -72,7 +75,7 @@ func (g *Globals) HasStrayURL() bool {
 	return g.login.profile != nil && strings.Contains(strings.ToLower(Getenv("RAFTBOARD_URL")), "http://")
 }
 
-// profileURLs are those of the profile, with commas, if the command calls the profile's nodes.
+// profileURLs returns the profile's URLs, separated by commas, or "" if the command's endpoints do not come from the profile.
 func (g *Globals) profileURLs() string {
 	if !g.login.endpoints {
 		return ""
@@ -80,7 +83,8 @@ func (g *Globals) profileURLs() string {
 	return strings.Join(g.login.profile.URLs, ",")
 }
 
-// StartGuard starts the process that cleans up if this one is killed, and shares the nodes with it and with all children.
+// StartGuard starts the guard: the process that cleans up if this one is killed. It also calls ShareNodes, so that the guard and all
+// children know the nodes' current addresses.
 func (rem *Remote) StartGuard(ctx context.Context) (guard *job.Guard, stop func(), err error) {
 	con, stopSharing := rem.console, rem.ShareNodes(ctx)
 	if con.g.HasStrayURL() {
@@ -98,10 +102,11 @@ func (rem *Remote) StartGuard(ctx context.Context) (guard *job.Guard, stop func(
 	}, nil
 }
 
-// SurviveClosedOutput keeps a closed stderr from ending the work. Unlike Ignore, Notify is not inherited by the child.
+// SurviveClosedOutput keeps the SIGPIPE of a closed stderr from ending this process. It uses signal.Notify, because children would
+// inherit the effect of signal.Ignore.
 func SurviveClosedOutput() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
-// StartChild starts a command that writes to this process's output and, with stdin, reads its input.
+// StartChild starts a command that writes to this process's output. If stdin is true, the command also reads this process's input.
 func StartChild(guard *job.Guard, argv, env []string, stdin bool) (*job.Process, error) {
 	cmd := program.Command(argv...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = env, os.Stdout, os.Stderr
@@ -132,5 +137,6 @@ func SignalledWithUs(ctx context.Context, err error) bool {
 	if !errors.As(err, &exit) || exit.Status != 128+int(syscall.SIGTERM) && exit.Status != 128+int(syscall.SIGINT) {
 		return false
 	}
+	// The same signal may reach this process a moment later, so wait briefly. Sleep fails if ctx ends meanwhile.
 	return concurrent.Sleep(ctx, SameSignal) != nil
 }

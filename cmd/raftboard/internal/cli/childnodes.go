@@ -36,9 +36,11 @@ type sharedNodes struct {
 
 	mu              sync.Mutex
 	endpoints, urls addresses
-	sharesURLs      bool // false if userURL is that of a proxy
-	file, written   nodesfile.Nodes
-	warned, closed  bool
+	// sharesURLs tells whether the file lists the nodes' own URLs. It is false if userURL is that of a proxy.
+	sharesURLs bool
+	// file is what the file should hold, and written is what was last written to it.
+	file, written  nodesfile.Nodes
+	warned, closed bool
 }
 
 // ShareNodes keeps the addresses for children current until stop is called. The caller has connected.
@@ -66,6 +68,7 @@ func newSharedNodes(rem *Remote) *sharedNodes {
 	s.endpoints = addresses{configured: g.Endpoints}
 	s.urls = addresses{configured: splitList(cmp.Or(s.userURL, g.profileURLs())), direct: s.userURL == ""}
 	s.file.Configured = g.Endpoints
+	// If this process is itself the child of a raftboard command, it starts with what that command's file says.
 	if outer, nested := nodesfile.Inherited(g.Endpoints); nested {
 		s.file.Configured, s.file.ClusterID = outer.Configured, outer.ClusterID
 		s.endpoints.found = outer.Endpoints
@@ -141,6 +144,7 @@ func (s *sharedNodes) update(change func()) {
 	if s.sharesURLs {
 		s.file.URLs = s.urls.found
 	}
+	// Nothing is written after the sharing has stopped, or if the file exists and is up to date.
 	if _, missing := os.Stat(s.dir.File()); s.closed || missing == nil && reflect.DeepEqual(s.file, s.written) {
 		return
 	}

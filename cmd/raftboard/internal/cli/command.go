@@ -33,7 +33,8 @@ func Leaf(v Verb) *cobra.Command {
 	}
 }
 
-// underInheritedItem makes the calls of a worker's command belong to its item.
+// underInheritedItem matters if a worker has started this process as part of a job. It reads the job's item from the environment and
+// puts it into ctx, so that calls to the board count as made for that item.
 func underInheritedItem(ctx context.Context) context.Context {
 	if key := Getenv("RAFTBOARD_KEY"); key != "" {
 		ctx = client.InJob(ctx, key)

@@ -14,8 +14,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// completionTime bounds the look at the live board while somebody types; failure is silent. A node has
-// completionReach to accept the connection, and the round trips to a far one are added.
+// completionTime is how long a completion may query the board while somebody types. A failure is silent. completionReach is how long a
+// node has to accept the connection. Several round trips are added to the time for the query, in case the node is far away.
 const completionTime, completionReach = 300 * time.Millisecond, 600 * time.Millisecond
 
 // MaxCompletions bounds what a shell is given.
@@ -99,8 +99,8 @@ func keysStartingWith(typed string, page func(pattern, after string) (keys []str
 	if !partial {
 		return out
 	}
-	// A shell inserts the prefix that all candidates share, which the keys left out may not have.
-	// The typed text as a candidate prevents that, but shells ignore an empty one.
+	// A shell inserts the prefix that all candidates share, which the keys left out may not have. Adding the typed text as a candidate
+	// prevents that. Shells ignore an empty candidate, so if nothing was typed and all keys begin alike, none is offered.
 	if typed != "" {
 		out = append(out, typed)
 	} else if !slices.ContainsFunc(out, func(key string) bool { return !strings.HasPrefix(key, out[0][:1]) }) {
@@ -183,7 +183,8 @@ func CompleteList(c *cobra.Command, flag string, element cobra.CompletionFunc) {
 		candidates, directive := element(cmd, nil, typed[len(earlier):])
 		var lists []string
 		for _, candidate := range candidates {
-			if !strings.HasPrefix(candidate, cobra.AppendActiveHelp(nil, "")[0]) { // a remark for the user is no element
+			// Cobra passes remarks for the user among the candidates, marked by a prefix. They must stay as they are.
+			if !strings.HasPrefix(candidate, cobra.AppendActiveHelp(nil, "")[0]) {
 				candidate = earlier + candidate
 			}
 			lists = append(lists, candidate)

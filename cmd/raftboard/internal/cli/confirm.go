@@ -10,7 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 )
 
-// ConfirmFlags belong to every verb that can't be taken back.
+// ConfirmFlags are the flags of every command that cannot be undone.
 type ConfirmFlags struct {
 	Yes, DryRun bool
 }
@@ -20,7 +20,8 @@ func (f *ConfirmFlags) Declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.DryRun, "dry-run", false, "say what would happen, and change nothing")
 }
 
-// Confirm asks on a terminal; elsewhere the verb needs --yes.
+// Confirm tells whether the command may go ahead with the action that what describes. On a terminal it asks the user, and elsewhere it
+// requires --yes. With --dry-run it prints the action, and returns false without an error.
 func (con *Console) Confirm(f ConfirmFlags, what string) (bool, error) {
 	switch {
 	case f.DryRun:

@@ -39,7 +39,7 @@ type Remote struct {
 	outage  outageNotice
 }
 
-// NewRemote does not connect. The nodes will see version in the client's name.
+// NewRemote returns a Remote that has not connected yet. version is this program's version, which the nodes see in the client's name.
 func NewRemote(g *Globals, console *Console, version string) *Remote {
 	return &Remote{Dial: new(egress.Dialer).Dial, g: g, console: console, version: version}
 }
@@ -245,7 +245,8 @@ func (rem *Remote) Board(ctx context.Context) (*client.Board, error) {
 	return c.Board(rem.g.Board), nil
 }
 
-// OnBoard connects before it runs a command. A command that checks its input first asks for the board itself.
+// OnBoard wraps a command's function so that it connects first and gets the board. A command that must check its input before it
+// connects calls Board instead.
 func (rem *Remote) OnBoard(run func(context.Context, *client.Board, []string) error) func(context.Context, []string) error {
 	return func(ctx context.Context, args []string) error {
 		b, err := rem.Board(ctx)
@@ -275,7 +276,8 @@ func (rem *Remote) Apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Re
 func (rem *Remote) Reading() client.ReadOptions {
 	mode, _ := rem.g.readMode() // checked by Prepare
 	opts := client.ReadOptions{Consistency: mode, AtLeast: rem.g.atLeast, Execution: rem.g.Execution}
-	// The board reports an ended lease to its loop only once, so a quiet read must not use up that report.
+	// A read that names its loop also learns which leases of the loop have ended. The board reports that only once, and --quiet would
+	// hide the warning, so a quiet read does not name the loop.
 	if rem.g.Loop != "" && rem.Conn != nil && !rem.g.Quiet {
 		opts.Loop = rem.Conn.Board(rem.g.Board).AttachLoop(rem.g.Loop)
 	}

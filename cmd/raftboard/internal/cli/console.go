@@ -63,7 +63,9 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return exitcode.Usagef("-o json", "%v", err)
 	}
-	limitsWait := g.typed["wait-for"] && g.typed["timeout"] // there it may be 0 or less, if a job computes it from a deadline that has passed
+	// Together with --wait-for, --timeout limits that wait. It may then be 0 or less, because a job may compute it from a deadline that
+	// has passed.
+	limitsWait := g.typed["wait-for"] && g.typed["timeout"]
 	if g.Timeout <= 0 && !limitsWait {
 		return exitcode.Usagef("--timeout 10s", "--timeout %v must be above zero", g.Timeout)
 	}
@@ -114,7 +116,8 @@ func (con *Console) WarnUncounted(r *boardpb.Result) {
 // PrintResult writes the answer to a write that was accepted.
 func (con *Console) PrintResult(r *boardpb.Result, text string) error {
 	name := cmp.Or(r.GetKey(), r.GetLoop())
-	if con.g.Loop == "" { // under a loop the connection has warned already
+	// With --loop, the client has already called warnEnded for these leases.
+	if con.g.Loop == "" {
 		for _, e := range r.GetEnded() {
 			con.warnEnded(client.Ended{Key: e.GetKey(), Generation: e.GetGeneration(), Cause: e.GetCause()})
 		}
@@ -122,7 +125,8 @@ func (con *Console) PrintResult(r *boardpb.Result, text string) error {
 	return con.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{name}, Text: text})
 }
 
-// SafeErr is stderr, escaped also in a pipe or a log, which ends up on a terminal too.
+// SafeErr returns stderr with control characters escaped. It escapes them even for a pipe or a log, which may be shown on a terminal
+// later.
 func (con *Console) SafeErr() io.Writer { return render.Document(con.Stderr, true) }
 
 // PrintWrite prints the answer to a change of one key.
@@ -139,8 +143,8 @@ func (con *Console) PrintWrite(did string, cmd *boardpb.Command, r *boardpb.Resu
 	return con.PrintResult(r, text)
 }
 
-// Raw writes a value as it is, except that a terminal gets it escaped. It adds a line break on a terminal, and if the
-// value is one of a stream.
+// Raw writes a value as it is, except that a terminal gets it escaped. It adds a line break on a terminal, and also if stream is true,
+// which means that the value is one of several.
 func (con *Console) Raw(value []byte, stream bool) error {
 	if con.StdoutTerminal || stream {
 		value = append(value[:len(value):len(value)], '\n')
@@ -166,7 +170,7 @@ func (con *Console) ClaimStdout(path string) {
 	}
 }
 
-// Save writes a new file, or standard output. The text ifTaken ends the hint for a name that exists.
+// Save writes content to a new file, or to standard output. If the file exists already, the error's hint ends with ifTaken.
 func (con *Console) Save(path, ifTaken string, content userfile.Content) error {
 	if userfile.IsStdout(path) {
 		return userfile.Stream(render.Document(con.Stdout, con.StdoutTerminal), content)
@@ -174,7 +178,7 @@ func (con *Console) Save(path, ifTaken string, content userfile.Content) error {
 	return userfile.Create(path, ifTaken, content)
 }
 
-// PrintSaved reports what Save wrote. Beside data on stdout, --quiet silences it.
+// PrintSaved reports what Save wrote. If the data went to stdout, --quiet silences the report.
 func (con *Console) PrintSaved(path string, o render.Object, text string) error {
 	if userfile.IsStdout(path) && con.g.Quiet {
 		return nil

@@ -60,7 +60,8 @@ func (g *Globals) hidesLogin() bool {
 	return g.TokenFile != p.TokenFile() && !g.Typed(g.credentialFlag())
 }
 
-// loginRefused tells that the nodes' hint, which asks for a bare token, is wrong for this user of a profile.
+// loginRefused tells whether the nodes did not accept the credential of somebody who has a profile. The nodes' own hint asks for a bare
+// token, which is the wrong advice for that user.
 func (g *Globals) loginRefused(err error) bool {
 	e, is := errors.AsType[*exitcode.Refused](err)
 	if !is || e.Result.GetCode() != boardpb.Code_CODE_UNAUTHENTICATED {

@@ -31,6 +31,7 @@ func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
 			continue
 		}
 		for _, leaf := range append([]*cobra.Command{c}, c.Commands()...) {
+			// snapshot inspect reads only a file, and calls no node.
 			if !leaf.HasSubCommands() && leaf.Name() != "inspect" {
 				leaf.Flags().AddFlagSet(shared)
 			}

@@ -65,7 +65,8 @@ func (v delay) Set(text string) error {
 	return errors.Join(err, v.Value.Set(d.String()))
 }
 
-// GivenMs is a duration flag in milliseconds, or nil if it was not given. The board judges a given 0.
+// GivenMs returns a duration flag in milliseconds, or nil if it was not given. An explicit 0 is passed on, for the board to accept or
+// refuse.
 func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 	d, err := flags.GetDuration(name)
 	if err != nil || !flags.Changed(name) {

@@ -41,7 +41,8 @@ type Globals struct {
 	TokenFile   string
 	Profile     string
 	Execution   string // only the reading commands have this flag
-	DataDir     string // and only some commands for operators have this one
+	// Only some commands for operators have --data-dir.
+	DataDir string
 
 	flags       *pflag.FlagSet  // the global ones
 	typed       map[string]bool // the flags on the command line
@@ -50,7 +51,8 @@ type Globals struct {
 	login       login
 	ownNode     transport.LocalAccess // of --data-dir
 
-	dataDirFlag *pflag.Flag // serve and others have a flag of their own with that name
+	// dataDirFlag is the --data-dir that signs in. Commands such as serve have a different flag with the same name.
+	dataDirFlag *pflag.Flag
 
 	given func(flag string) bool // tells whether the running command was given a flag
 }
@@ -118,7 +120,8 @@ func (g *Globals) Typed(flag string) bool { return g.typed[flag] }
 // readEnv gives flags that were not set the value of their variable: flag, then variable, then default.
 func readEnv(fs *pflag.FlagSet) error {
 	var err error
-	tokenGiven := fs.Changed("token") && fs.Lookup("token").Value.String() != "" // a token file would win over it
+	// A token file wins over a token. So if --token is given, RAFTBOARD_TOKEN_FILE must be ignored.
+	tokenGiven := fs.Changed("token") && fs.Lookup("token").Value.String() != ""
 	fs.VisitAll(func(f *pflag.Flag) {
 		variable := VariableOf(f)
 		value := Getenv(variable)
@@ -127,6 +130,7 @@ func readEnv(fs *pflag.FlagSet) error {
 		if err != nil || !isSet || flagWins {
 			return
 		}
+		// The user did not choose this name: a parent command took it from its credential. It must not be sent to the nodes.
 		if f.Name == "as" && value == Getenv(impliedNameVariable) {
 			return
 		}

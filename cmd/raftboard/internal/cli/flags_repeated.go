@@ -22,8 +22,9 @@ func (l *CommaList) Set(text string) error {
 	return nil
 }
 
-// WarnOfDroppedValues names the flags that take one text and were given several, as in --next A --next B. That is no error,
-// because scripts override a flag by repeating it. With the global flags and those of a node, it is not even unusual.
+// WarnOfDroppedValues warns of each flag that takes one text but was given several, as in --next A --next B. That is no error, because
+// scripts override a flag by repeating it. Overriding is common for the global flags and for those of serve and dev, so these get no
+// warning. line is the command line as it was typed.
 func (con *Console) WarnOfDroppedValues(cmd *cobra.Command, line []string) {
 	if cmd.Name() == "serve" || cmd.Name() == "dev" {
 		return

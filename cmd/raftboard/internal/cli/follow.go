@@ -11,7 +11,9 @@ import (
 	"raftboard/internal/login/profile"
 )
 
-// followCluster lets the client find the nodes that its worker or its profile knows, and passes on what it learns itself.
+// followCluster sets the client's callbacks for a cluster whose nodes change. The client gets further addresses from the profile, or
+// from the file that a parent command keeps current. In turn, the members that the client learns of are passed on to the profile and to
+// this process's children.
 func (rem *Remote) followCluster(cfg *client.Config) {
 	if p := rem.g.login.profile; rem.g.login.endpoints {
 		cfg.FindNodes = func() client.Membership {
@@ -46,7 +48,7 @@ func (rem *Remote) knownMembers() client.Membership {
 	return client.Membership{}
 }
 
-// knownEndpoints begins with the one that the client tries first.
+// knownEndpoints returns all known addresses of nodes, beginning with the one that the client tries first.
 func (rem *Remote) knownEndpoints() []string {
 	inherited, _ := nodesfile.Inherited(rem.g.Endpoints)
 	return profile.Behind(profile.Behind(inherited.Endpoints, rem.g.Endpoints), rem.knownMembers().Endpoints)
@@ -66,7 +68,8 @@ func (rem *Remote) explainOutage(ctx context.Context) (explained bool) {
 	return true
 }
 
-// outageNotice explains a lost connection once. It first lets the commands that do not wait fail with their own error.
+// outageNotice explains a lost connection to the user, once. The notice is delayed, so that a command which does not wait for the
+// cluster has failed with its own error by then.
 type outageNotice struct {
 	mu     sync.Mutex
 	cancel func() // nil unless a notice is due or was given

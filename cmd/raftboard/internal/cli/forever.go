@@ -35,7 +35,8 @@ func Waiting(wait time.Duration) string {
 // takeEventually is Take for --wait forever. It asks again whenever the board's longest wait has run out. It also
 // outlasts an outage, because a process that waits as a standby is needed most after one.
 func (t *Taker) takeEventually(ctx context.Context, request Request) (*boardpb.Result, error) {
-	if err := t.open(ctx, client.MaxWait); err != nil { // a wrong address must not look like an outage
+	// Open the loop, which is the session on the board, before the retries begin. Otherwise a wrong address would look like an outage.
+	if err := t.open(ctx, client.MaxWait); err != nil {
 		return nil, err
 	}
 	for inOutage := false; ; {

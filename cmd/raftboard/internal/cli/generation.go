@@ -18,8 +18,8 @@ import (
 // type that number. This file finds it: in --gen, in the variables that work and run set, or by asking the board what
 // the session of --loop holds.
 
-// FillGenerations gives a command the generations of --loop where its flags name none. The board still
-// checks them, so a lease that ends in between fences the command as usual.
+// FillGenerations fills in the generations that cmd lacks, from the leases that the session of --loop holds. The board still checks
+// them, so it refuses the command as usual if a lease ends in between.
 func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) error {
 	if rem.g.Loop == "" {
 		return nil
@@ -28,8 +28,9 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 	if err != nil {
 		return err
 	}
-	// A write without a generation may post the item anew, so an ended lease must not be filled in there.
-	// Elsewhere it gets the answer that says how the lease ended.
+	// The session also knows the generations of its leases that have ended. A write does not get such a generation (heldOnly), because
+	// without one it may post the item anew. A command about the lease itself does get it (endedToo), so that the board's answer can say
+	// how the lease ended.
 	const heldOnly, endedToo = false, true
 	fill := func(key string, generation *uint64, ended bool) {
 		if *generation != 0 || err != nil {
@@ -45,7 +46,8 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 		}
 	}
 	op := cmd.Op
-	if rem.g.given("gen") { // also a 0, which says that the caller has no lease
+	// Nothing is filled in if --gen was given. That holds for --gen 0 too, which says that the caller has no lease.
+	if rem.g.given("gen") {
 		op = nil
 	}
 	switch o := op.(type) {
@@ -73,7 +75,8 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 			fill(claim.Key, &claim.Generation, endedToo)
 		}
 	} else if key := Getenv("RAFTBOARD_KEY"); key != "" && cmp.Or(cmd.GetSet().GetKey(), cmd.GetAppend().GetKey(), key) != key {
-		// A child of run or work writes for its item, unless it has turned to another board or loop.
+		// A job of run or work sets or appends to a key other than its item's. The write then counts as partial work on that item. If
+		// the job has turned to another board or loop, no generation is found, and the write stays as it is.
 		item := &boardpb.LeaseRef{Key: key}
 		if fill(key, &item.Generation, heldOnly); item.Generation != 0 {
 			attach(cmd, item)

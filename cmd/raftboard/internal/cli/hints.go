@@ -24,8 +24,8 @@ func verbOf(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), "raftboard ")
 }
 
-// Hint words a template of package hint, and repeats this call's global flags in its commands. Typed without them,
-// those would reach another cluster or board, or act under another name.
+// Hint fills in a template of package hint, and adds this call's global flags to the commands in it. Without those flags, the commands
+// would reach another cluster or board, or act under another name.
 func (con *Console) Hint(template string, args ...any) string {
 	return hint.ShellWith(hint.New(template, args...), con.globalFlags)
 }
@@ -38,8 +38,9 @@ func (con *Console) Suggest(template string, args ...any) {
 	con.Warn("%s", con.Hint(template, args...))
 }
 
-// NodeHint is Hint for a text that a node sent, with the wordings that may be behind it. If none is, the text comes
-// from another release and stays as it is, and a note after it names the flags that its commands need.
+// NodeHint is Hint for a text that a node sent. The candidates are the templates, with their arguments, from which the node may have
+// made the text. If none fits, the text comes from another release. It then stays as it is, and a note after it names the flags that its
+// commands need.
 func (con *Console) NodeHint(text string, candidates ...*boardpb.Wording) string {
 	if w := hint.Behind(text, candidates...); w != nil {
 		return hint.ShellWith(w, con.globalFlags)
@@ -59,7 +60,8 @@ func (con *Console) NodeHint(text string, candidates ...*boardpb.Wording) string
 // whereFlags make a command reach the same board.
 const whereFlags = hint.Address | hint.Token | hint.Board
 
-// WhyCommand is the command of a row of why. If this program does not know the command, the flags go at the end.
+// WhyCommand returns the command that a row of "raftboard why" suggests, with this call's global flags. If this program does not know
+// the command, the flags go at the end.
 func (con *Console) WhyCommand(row *wirepb.WhyRow) string {
 	if w := hint.BehindCommand(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
 		return hint.ShellWith(w, con.globalFlags)
@@ -92,7 +94,8 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 		flags = " -b " + hint.Quote(con.g.Board)
 	}
 	root := con.Command.Root()
-	suggested, _, _ := root.Find(strings.Fields(command)) // a test finds the command of every action
+	// Find does not fail, because a test checks that every command in a hint exists.
+	suggested, _, _ := root.Find(strings.Fields(command))
 	byDataDir := con.g.DataDir != "" && wanted&hint.Address != 0 && cmp.Or(suggested, root).Flag("data-dir") != nil
 	if byDataDir {
 		flags += " --data-dir " + hint.Quote(con.g.DataDir)
@@ -110,11 +113,14 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 		switch {
 		case f.Name == "loop" && value == "" && wanted&hint.NeedsLoop != 0:
 			flags += " --loop LOOP"
+		// The flag is not wanted, or was not given, or its variable supplies the same value.
 		case wanted&global.group == 0, !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))):
+		// The flag was derived from --data-dir, which the hint repeats instead.
 		case byDataDir && global.group == hint.Address && !con.g.Typed(f.Name):
 		case cmp.Or(suggested, root).Flag(f.Name) != f: // the command has a flag of its own with this name
 		case f.Name == "token":
-			flags += " --token TOKEN" // hints end up in logs
+			// The token itself is not shown, because hints end up in logs.
+			flags += " --token TOKEN"
 		default:
 			flags += " --" + f.Name + " " + hint.Quote(value)
 		}

@@ -106,7 +106,7 @@ func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []stri
 	return raw, err
 }
 
-// isLeftOut tells whether a file lies beside an attached one without being attached itself.
+// isLeftOut tells whether a file is in the same directory as an attached file, without being attached itself.
 func isLeftOut(file string, attached []string) bool {
 	return !slices.ContainsFunc(attached, func(path string) bool { return filepath.Clean(path) == filepath.Clean(file) }) &&
 		slices.ContainsFunc(attached, func(path string) bool { return filepath.Dir(path) == filepath.Dir(file) })

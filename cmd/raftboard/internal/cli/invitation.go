@@ -86,7 +86,8 @@ const (
 	keyDelete    = 0x7f
 )
 
-// readPaste reads lines until the string is whole or an empty line ends the input. The shell would run any line that is left.
+// readPaste reads lines until the string is whole or an empty line ends the input. It must not stop earlier, because the shell would run
+// any pasted line that is left unread.
 func readPaste(terminal io.Reader, prompts io.Writer) (string, error) {
 	keys := bufio.NewReaderSize(terminal, invite.MaxBytes)
 	var text string
@@ -108,7 +109,9 @@ func readPaste(terminal io.Reader, prompts io.Writer) (string, error) {
 			line = append(line, key)
 		default:
 			text += string(line)
-			waiting := keys.Buffered() == 0 // otherwise an empty line is part of the paste
+			// waiting is true if no more input has arrived. While more is buffered, an empty line is part of the paste, and does not end
+			// it.
+			waiting := keys.Buffered() == 0
 			endsCRLF := key == '\n' && previous == '\r'
 			emptyLine := len(line) == 0 && !endsCRLF
 			if invite.Whole(text) || waiting && emptyLine {

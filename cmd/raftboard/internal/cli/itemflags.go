@@ -43,7 +43,7 @@ func (f *ItemFlags) Declare(c *cobra.Command, comp Completer, usage ItemUsage) {
 	CompleteList(c, "after", comp.Keys)
 }
 
-// Check also drops empty and repeated keys, which lists made by scripts often have.
+// Check validates the flags. It also drops empty and repeated keys, which lists made by scripts often have.
 func (f *ItemFlags) Check() error {
 	f.Needs, f.After = distinct(f.Needs), distinct(AsPatterns(distinct(f.After)))
 	if time.Duration(f.Delay) > 366*Day {

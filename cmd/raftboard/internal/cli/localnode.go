@@ -21,7 +21,8 @@ func (rem *Remote) takesDataDir() bool {
 // The node must be running, and either have the default address or be named by RAFTBOARD_DATA_DIR.
 func (rem *Remote) tryLocalNode() error {
 	g := rem.g
-	// invite has its own rules, which wait for the node. A restore must never replace the boards of a cluster that nobody named.
+	// Two commands are left out. invite has its own rules for signing in, which wait for the node. snapshot restore must never replace
+	// the boards of a cluster that nobody named.
 	if verb := verbOf(rem.console.Command); !rem.takesDataDir() || verb == "invite" || verb == "snapshot restore" {
 		return nil
 	}
@@ -42,7 +43,8 @@ func (rem *Remote) tryLocalNode() error {
 	return nil
 }
 
-// isRunning checks the certificate, because another program may have taken the port of a stopped node.
+// isRunning tells whether the node answers at its address. It verifies the certificate in a TLS handshake, because another program may
+// have taken the port of a stopped node.
 func isRunning(node transport.LocalAccess, within time.Duration) bool {
 	bundle, err := os.ReadFile(node.TLS.CA)
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 	CommonLease  = state.DefaultLeaseMs * time.Millisecond // of a namespace that names none
 )
 
-// LoopTTL outlives the lease it is opened for, so that a holder who is late hears "lease expired"
-// and not "no such loop".
+// LoopTTL returns the TTL for a loop that is opened to hold a lease of this duration. The loop outlives the lease, so that a holder who
+// is late hears "lease expired" and not "no such loop".
 func LoopTTL(lease time.Duration) time.Duration {
 	return min(max(ShortestLoop, 2*lease), longestLoop)
 }
@@ -47,8 +47,8 @@ func (rem *Remote) CloseLoop(ctx context.Context, id string) {
 	}
 }
 
-// ApplyInLoop is Apply for a command that needs a loop. Without --loop it opens one for this call. That loop holds no
-// lease, so the board's refusal then says who does.
+// ApplyInLoop is Apply for a command that needs a loop. Without --loop it opens one for this call. The new loop holds no lease, so the
+// board will refuse a command that needs one, but its refusal then names the real holder.
 func (rem *Remote) ApplyInLoop(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if rem.g.Loop != "" {
 		return rem.Apply(ctx, cmd)

@@ -11,7 +11,8 @@ import (
 func (g *Globals) Mask(text string) string {
 	var token string
 	if info, err := os.Stat(g.TokenFile); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
-		token, _ = profile.ReadTokenFile(g.TokenFile) // without the file, the commands have no token to print
+		// The error is ignored: if the file cannot be read, this process's children have no token that they could print.
+		token, _ = profile.ReadTokenFile(g.TokenFile)
 	}
 	return secrets.Find(os.Environ(), g.Token, token).Mask(text)
 }

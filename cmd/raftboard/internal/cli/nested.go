@@ -11,14 +11,15 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// The read for the note on nested items waits briefly for the leader, and then takes a stale answer from any node.
-// If that fails too, there is no note: the command itself reports a cluster that does not answer.
+// These timeouts bound the read that noteNested makes. It waits briefly for the leader, and then takes a stale answer from any node. If
+// that fails too, there is no note: the command itself reports a cluster that does not answer.
 const (
 	nestedNoteTimeout      = time.Second
 	nestedNoteStaleTimeout = 3 * time.Second
 )
 
-// NotingNested makes a command whose first argument is a pattern say when that pattern leaves nested items out.
+// NotingNested wraps a command whose first argument is a pattern, so that it prints a note if the pattern leaves out nested items. For
+// example, claims/* does not match claims/a/b.
 func (rem *Remote) NotingNested(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {

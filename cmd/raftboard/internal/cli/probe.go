@@ -11,15 +11,17 @@ type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 // A probe finds out whether any endpoint accepts a connection. It keeps the connection to the first endpoint
 // for the client, which begins there, so that the check costs no round trip.
 type probe struct {
-	dial   dialFunc
-	first  string
-	spare  chan net.Conn // offers that connection once, and is then closed
+	dial  dialFunc
+	first string
+	// spare hands out the connection to the first endpoint once, and is then closed.
+	spare  chan net.Conn
 	stop   func()
-	causes []error       // of each endpoint; nil if one accepted
-	took   time.Duration // until then, which is about a round trip
+	causes []error // of each endpoint; nil if one accepted
+	// took is the time until an endpoint accepted, which is about a round trip.
+	took time.Duration
 }
 
-// runProbe tries every endpoint at once and is content with one. The caller stops the probe.
+// runProbe dials all endpoints at once, and returns as soon as one accepts or all have failed. The caller must call stop.
 func runProbe(ctx context.Context, dial dialFunc, endpoints []string) *probe {
 	ctx, stop := context.WithTimeout(ctx, connectWithin)
 	p := &probe{dial: dial, first: First(endpoints), spare: make(chan net.Conn), stop: stop}

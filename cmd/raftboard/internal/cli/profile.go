@@ -15,8 +15,9 @@ import (
 type login struct {
 	profile   *profile.Profile // nil if none is in use
 	endpoints bool             // the endpoints are the profile's
-	token     bool             // and so is the credential
-	withheld  string           // why a profile, or its token, was not used
+	// token is true if the credential is the profile's token.
+	token    bool
+	withheld string // why a profile, or its token, was not used
 
 	tokenOwner, caOwner *profile.Profile // the profiles that own the token file and the CA file in use, if any
 }
@@ -56,7 +57,9 @@ func (rem *Remote) SignIn() error {
 	}
 	known := slices.ContainsFunc(g.Endpoints, func(addr string) bool { return slices.Contains(p.Endpoints, addr) })
 	hasOtherCredential := !g.login.token && g.HasCredential()
-	if g.Profile != "" && !known && hasOtherCredential { // two clusters may share an authority
+	// The command may be going to another cluster than the profile's. TLS would not show that, because two clusters may share an
+	// authority.
+	if g.Profile != "" && !known && hasOtherCredential {
 		rem.console.WarnOfLoss("warning: this command uses neither the endpoints nor the token of the profile %s, and goes to %s",
 			p.Name, strings.Join(g.Endpoints, ", "))
 	}
@@ -90,7 +93,8 @@ func (g *Globals) useProfile() error {
 	}
 	store := profile.UserStore()
 	name, err := store.Selected(profile.PinnedName(g.Profile))
-	if !named && g.serverName != "" && g.HasCredential() { // as for a proxy with a public certificate
+	// A credential with a server name is complete without a profile, as for a proxy that has a public certificate.
+	if !named && g.serverName != "" && g.HasCredential() {
 		if name != "" {
 			g.login.withheld = "the profile " + name + " was not used, because you gave a credential and a server name; --profile " + name + " uses it too"
 		}

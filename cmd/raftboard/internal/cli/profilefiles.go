@@ -32,8 +32,8 @@ func (g *Globals) owners() (owners []*profile.Profile) {
 	return owners
 }
 
-// findOwners notes which profiles own the command's files. In a child, it refuses if one of them now belongs to another
-// cluster than the parent has pinned.
+// findOwners notes which profiles own the command's token file and CA file. A parent command pins these profiles for its child: it
+// records in a variable which cluster each belongs to. The child fails here if one now belongs to another cluster.
 func (g *Globals) findOwners() error {
 	g.login.tokenOwner, g.login.caOwner = g.owner(g.TokenFile), g.owner(g.TLS.CA)
 	for _, p := range g.owners() {
@@ -55,8 +55,8 @@ func (g *Globals) pinEnv() string {
 	return profile.PinVariable + "=" + strings.Join(pins, ",")
 }
 
-// CheckLogin reports that children can no longer reach the cluster, because a logout or a login has taken their files away.
-// This process keeps its token, and can still give its items back.
+// CheckLogin returns an error if a logout or a new login has taken away the files with which children reach the cluster. This process
+// keeps its token, and can still give its items back.
 func (g *Globals) CheckLogin() error {
 	for _, p := range g.owners() {
 		if err := p.CheckCluster(); err != nil {

@@ -13,7 +13,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// HeldBackText words the reason for which a rule allows no grant, or is "".
+// HeldBackText says why a queue's rule, such as a pause, lets no item be claimed. rule is the queue's pattern. The text is "" if there
+// is no cause.
 func HeldBackText(cause, rule string) string {
 	if cause == "" {
 		return ""

@@ -12,7 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// nodeRefusal marks a refusal whose hint is still the node's, which names fields instead of flags.
+// nodeRefusal marks a refusal that still has the node's own hint. That hint names the fields of a request, where the user needs flags.
 type nodeRefusal struct {
 	*exitcode.Refused
 	fromClient error // the client's error, which knows why a connection failed; may be nil

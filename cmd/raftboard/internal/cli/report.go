@@ -32,12 +32,14 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || rep.Console.In.Interrupted()) { // nobody waited for the answer or the input
+	// The user interrupted the command while it waited for an answer or for input, so the error says nothing about the cluster.
+	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || rep.Console.In.Interrupted()) {
 		err = fmt.Errorf("interrupted: %w", context.Canceled)
 	}
 	step := rep.advise(ctx, err)
 	line, advice := exitcode.Explain(err)
-	if status := hint.Behind(advice, hint.New("{status}")); status != nil { // package exitcode knows no flags
+	// Package exitcode may advise "raftboard status", but it does not know this call's global flags. They are added here.
+	if status := hint.Behind(advice, hint.New("{status}")); status != nil {
 		advice = rep.Console.NodeHint(advice, status)
 	}
 	if line == "" {
@@ -77,7 +79,7 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 		r.Message = "--gen 0 names no lease of " + r.Key + ", because generations begin at 1"
 		r.Hint = "give --gen the generation that you were granted, or leave --gen out to use that of --loop or run"
 	}
-	// Events show such keys, but only the commands for locks reach them.
+	// Events show a lock as a key with this prefix, so users try it as a key. But only the commands for locks can reach it.
 	if step.Name == "correct_input" && strings.HasPrefix(nextstep.MalformedKey(e.Result), boardpb.LockPrefix) {
 		e.Result.Hint = rep.Console.Hint("a lock on a path is no key: {locks PATH} shows it, {unlock PATH} ends it, and watch takes --kinds lock,unlock")
 	}
@@ -128,7 +130,8 @@ func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextste
 	return call
 }
 
-// conflictData is what a phase holds after a conflict. Only this answer shows it to a writer who is not the owner.
+// conflictData returns the current data of a phase if err is a conflict on that phase, and otherwise "". A writer who does not own the
+// phase has no other way to see the data.
 func conflictData(err error) string {
 	e, is := errors.AsType[*exitcode.Refused](err)
 	isPhaseConflict := is && e.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && strings.HasPrefix(e.Result.Key, "phase:")

@@ -76,7 +76,7 @@ func CredentialState(c *boardpb.Credential, now int64) string {
 	return "holds"
 }
 
-// ForOperators replaces the hint of a refusal to make or revoke a credential. The board's own hint is to have a
+// ForOperators replaces the hint of a refusal to make or revoke a credential. The board's own hint advises the caller to have a
 // credential made, which is of no help here.
 func (con *Console) ForOperators(err error) error {
 	if exitcode.From(err) != exitcode.Forbidden {

@@ -16,8 +16,8 @@ import (
 	"raftboard/transport/certs"
 )
 
-// Secure is how connections to nodes are secured; nil is plaintext. The files are looked at again
-// for every new connection.
+// Secure returns the function that gives the TLS configuration for a connection to a node, or nil for plaintext. That function checks
+// the certificate files for changes at every new connection.
 func (g *Globals) Secure() (func() (*tls.Config, error), error) {
 	if g.TLS == (certs.Paths{}) && g.serverName == "" {
 		return nil, nil

@@ -24,11 +24,14 @@ func (rem *Remote) signInNote(err error) string {
 	}
 	refusal, _ := errors.AsType[nodeRefusal](err)
 	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
-	clusterUnavailable := r != nil && !unknown && r.Field != client.FieldTLS // the switch first rules out other codes
+	// This matters only in the later cases of the switch. By then the other codes are ruled out, so r says that the cluster is
+	// unavailable.
+	clusterUnavailable := r != nil && !unknown && r.Field != client.FieldTLS
 	p := g.login.profile
 	switch {
 	case g.CredentialNote(r.GetCode()) != "":
 		return g.CredentialNote(r.GetCode())
+	// No note is needed if the failure is neither a rejected credential nor an unavailable cluster, or if --data-dir was given.
 	case !unknown && r.GetCode() != boardpb.Code_CODE_UNAVAILABLE && !errors.As(err, new(unreachable)), g.DataDir != "":
 		return ""
 	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
@@ -71,7 +74,8 @@ func (g *Globals) refuseStrings() error {
 	return nil
 }
 
-// refuseEmptyChoices keeps the unset variable of a script from meaning the current profile.
+// refuseEmptyChoices refuses an empty --profile or --data-dir. A script with an unset variable passes those, and would otherwise use the
+// current profile by accident.
 func (g *Globals) refuseEmptyChoices() error {
 	switch {
 	case g.Typed("profile") && profile.PinnedName(g.Profile) == "":

@@ -24,9 +24,11 @@ func (con *Console) HideSplitString(args []string, err error) error {
 		return err
 	}
 	line, advice := exitcode.Explain(err)
+	// Only a piece with a capital letter counts, because a word in lower case is hardly part of a secret.
 	repeated := func(piece string) bool {
 		return piece != strings.ToLower(piece) && strings.Contains(invite.Redact(line+"\n"+advice), piece[len(piece)-10:])
 	}
+	// con.Command is nil if the command line itself was refused.
 	if con.Command != nil && !slices.ContainsFunc(stringPiece.FindAllString(strings.Join(args[at:], " "), -1), repeated) {
 		return err
 	}

@@ -31,8 +31,9 @@ type Taker struct {
 // farAway is the round-trip time from which it pays to send an extra command in order to save a round trip.
 const farAway = 20 * time.Millisecond
 
-// SizeLoop sets TTL for a lease whose duration must be read from the board. Far from the nodes, it opens a short
-// loop meanwhile, which Take prolongs beside the request.
+// SizeLoop sets TTL to suit the lease's duration, which the function lease reads from the board. If the nodes are far away and the
+// command will not wait, SizeLoop saves a round trip: it opens a loop with a short TTL during that read. Take then prolongs the loop
+// while it sends its request.
 func (t *Taker) SizeLoop(ctx context.Context, wait time.Duration, lease func() time.Duration) (err error) {
 	if t.short = wait == 0 && t.Remote.roundTrip() >= farAway; t.short {
 		lease, t.TTL = concurrent.Start(lease), ShortestLoop
@@ -66,13 +67,14 @@ func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (
 		r, err := t.ask(ctx, wait, request)
 		ownWait := wait > 0 && t.TTL > 0 // it has waited in a loop that the Taker opened
 		loopEnded := r.GetOutcome() == boardpb.Outcome_OUTCOME_CANCELLED || errors.Is(err, client.ErrLoopEnded)
+		// The answer is final, unless the Taker's own loop ended during the wait.
 		if !ownWait || ctx.Err() != nil || !loopEnded {
 			if r, err = Settled(r, err); err == nil && ownWait {
 				err = t.prolongLoop(ctx)
 			}
 			return r, err
 		}
-		// This process was suspended or cut off, and the board took it for dead.
+		// This process was suspended or cut off, so the board ended its loop. Wait in a new loop for the time that is left.
 		if wait = time.Until(deadline); wait <= 0 {
 			return Settled(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Message: "the time to wait ran out while the board did not hear from this process"}, nil)
 		}
@@ -90,7 +92,9 @@ func (t *Taker) ask(ctx context.Context, wait time.Duration, request Request) (*
 		}()
 	}
 	loop := t.Loop
-	if t.HandsOver { // the keepalives of other processes cover a grant only if it came under an idempotency key
+	// Later commands will keep the loop alive. Their keepalives cover a grant only if it was requested under an idempotency key, as the
+	// requests of an attached loop are.
+	if t.HandsOver {
 		loop = t.Board.AttachLoop(loop.ID())
 		defer t.withdraw(ctx, loop)
 	}

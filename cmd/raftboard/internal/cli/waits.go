@@ -9,7 +9,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// AllWaits joins the pages of a query.
+// AllWaits reads all pages of a query about the jobs that wait for other items, and joins them into one answer.
 func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.WaitsQuery) (*wirepb.WaitsAnswer, error) {
 	all, _, err := b.Waits(ctx, q, rem.Reading())
 	for err == nil && all.GetNext() != "" {
@@ -17,7 +17,9 @@ func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.Wait
 		q.After = all.Next
 		page, _, err = b.Waits(ctx, q, rem.Reading())
 		all.Items, all.Next = append(all.Items, page.GetItems()...), page.GetNext()
-		if q.List == wirepb.WaitsQuery_LIST_UNSPECIFIED { // the pages of one wait all repeat it
+		// Only a query for the waits themselves has new waits on each page. A query for the items of one wait repeats that wait on every
+		// page.
+		if q.List == wirepb.WaitsQuery_LIST_UNSPECIFIED {
 			all.Waits = append(all.Waits, page.GetWaits()...)
 		}
 	}

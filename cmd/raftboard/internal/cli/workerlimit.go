@@ -7,8 +7,8 @@ import (
 	"raftboard/internal/worker/workerlimit"
 )
 
-// ReleaseParksVariable is "false" in a job of work if only failures count against the worker's limit on attempts.
-// Releasing the item must then not park it.
+// ReleaseParksVariable names a variable that "raftboard work" sets for its jobs. It is "false" if only failures count against the
+// worker's limit on attempts. A job that releases its item must then not cause it to be parked.
 const ReleaseParksVariable = "RAFTBOARD_RELEASE_PARKS"
 
 // ignoreWorkerLimit keeps the limit of the worker that started this process from parking an item that cmd releases.
@@ -17,7 +17,8 @@ func (rem *Remote) ignoreWorkerLimit(cmd *boardpb.Command) {
 		return
 	}
 	for _, op := range workerlimit.Counted(cmd) {
-		if op.Key == cmp.Or(Getenv("RAFTBOARD_KEY"), op.Key) { // a batch has no single key
+		// A job for a batch of items has no RAFTBOARD_KEY, so then every key matches.
+		if op.Key == cmp.Or(Getenv("RAFTBOARD_KEY"), op.Key) {
 			op.IgnoreClaimLimit = true
 		}
 	}

@@ -73,7 +73,8 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 			case r.TTL <= 0:
 				return exitcode.Usagef("--ttl 720h", "--ttl %v must be above zero", r.TTL)
 			}
-			if err := diskname.In(out).Add(r.Name + ".key"); err != nil { // --name CA --force would replace the authority's key
+			// Some file systems ignore letter case. There, --name CA --force would replace the authority's ca.key.
+			if err := diskname.In(out).Add(r.Name + ".key"); err != nil {
 				return exitcode.Usagef("choose another --name or --out", "--name %q cannot name the files of a certificate, because %v", r.Name, err)
 			}
 			authority, err := certs.OpenAuthority(ca)

@@ -32,6 +32,8 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 			if err != nil {
 				return err
 			}
+			// The existing certificate stays if it has more than half of --ttl left and covers every host. Names fails for a host that
+			// it lacks.
 			if files, err := certs.OpenNode(paths); err == nil && time.Until(files.Expires()) > r.TTL/2 &&
 				!slices.ContainsFunc(r.Hosts, func(host string) bool { return files.Names(host) != nil }) {
 				return a.showCertificates(paths.Cert)
@@ -53,8 +55,9 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 	return c
 }
 
-// ensureAuthority opens or creates the authority with the certificate caFile, and sees that the bundle trusts it.
-// It never changes an existing bundle, because that would lock out every client.
+// ensureAuthority opens or creates the authority whose certificate is caFile. bundle is the file of trusted authorities that nodes and
+// clients use. If it is missing, ensureAuthority writes it. If it exists, it must trust this authority, and it is never changed, because
+// that would lock out every client.
 func ensureAuthority(caFile, bundle string) (*certs.Authority, error) {
 	dir := filepath.Dir(caFile)
 	authority, err := certs.OpenAuthority(dir)

@@ -156,7 +156,7 @@ func statusTitle(s *wirepb.StatusResponse) string {
 		term, render.Duration(up))
 }
 
-// healthText adds to the health of the nodes whether the boards have used up their room, because such a cluster refuses new work.
+// healthText returns the cluster's health, followed by "but full" if the boards have used up a budget. Such a cluster refuses new work.
 func healthText(s *wirepb.StatusResponse) string {
 	// The board refuses the write that would pass a budget, so a full cluster stays a little below it.
 	isFull := func(used, budget uint64) bool { return budget > 0 && used >= budget-budget/100 }
@@ -210,7 +210,7 @@ func (a *app) printNotes(s *wirepb.StatusResponse) {
 	}
 }
 
-// stuckHolds names leases that ran out and that nobody took since.
+// stuckHolds warns of leases that ran out and that nobody has claimed since.
 func (a *app) stuckHolds(ctx context.Context) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -218,7 +218,8 @@ func (a *app) stuckHolds(ctx context.Context) {
 	}
 	answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Reclaimable: true, Limit: 6}, a.remote.Reading())
 	if err != nil {
-		return // a status without it is better than none
+		// The status is still useful without these warnings.
+		return
 	}
 	for i, row := range answer.GetLeases() {
 		if i == 5 {

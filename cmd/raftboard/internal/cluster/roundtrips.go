@@ -9,8 +9,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// networkLines shows what each node measures to the others, and the elections. It is empty for a lone node, and for a node
-// of an older release, which reports neither.
+// networkLines returns the lines of status with each node's round-trip times to the others, and the number of recent elections. There
+// are none for a lone node, and for a node of an older release, which reports neither.
 func networkLines(s *wirepb.StatusResponse) (lines []string) {
 	names := map[string]string{}
 	for _, n := range s.GetCluster().GetNodes() {
@@ -19,6 +19,7 @@ func networkLines(s *wirepb.StatusResponse) (lines []string) {
 	for _, n := range s.GetNodes() {
 		names[n.GetId()] = n.GetName()
 	}
+	// The number of elections comes from the node that answered. It counts them only if it is new enough to report round trips.
 	countsElections := false
 	for _, n := range s.GetNodes() {
 		var trips []string

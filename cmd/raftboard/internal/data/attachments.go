@@ -22,7 +22,8 @@ func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) 
 	}
 	if generation := cmp.Or(set.GetGeneration(), add.GetGeneration()); generation != 0 {
 		write.Lease = &boardpb.LeaseRef{Key: write.Key, Generation: generation}
-	} else if a.g.Loop != "" { // only its loop can renew a lease
+		// The upload renews the lease while it runs. Only the loop that holds a lease can do that, so this needs --loop.
+	} else if a.g.Loop != "" {
 		write.Lease = cmp.Or(set.GetForClaim(), add.GetForClaim())
 	}
 	files, err := write.Upload(ctx, a.remote, a.console)
@@ -34,7 +35,8 @@ func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) 
 	return cli.Refused(err)
 }
 
-// versionsToFetch returns the version that get has read. Of a list it returns all entries, the newest first.
+// versionsToFetch returns the versions whose attached files --download fetches. For most keys that is the version that get has read. For
+// an append key it is every entry that has files, the newest first.
 func (a *app) versionsToFetch(ctx context.Context, b *client.Board, got *wirepb.GetAnswer, opts client.ReadOptions) (versions []transfer.Version, err error) {
 	page := &wirepb.HistoryAnswer{Entries: []*boardpb.Entry{got.GetEntry()}, HasMore: got.GetCount() > 1}
 	for {

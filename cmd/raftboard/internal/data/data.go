@@ -69,7 +69,8 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
-			if value.Text && string(raw) == `""` && cli.First(args[1:]) == "-" { // as after a command that has failed
+			// An empty input often means that the command before the pipe has failed.
+			if value.Text && string(raw) == `""` && cli.First(args[1:]) == "-" {
 				a.console.Warn("warning: standard input is empty, so the value is an empty text")
 			}
 			if err != nil {
@@ -160,6 +161,8 @@ func (a *app) send(ctx context.Context, cmd *boardpb.Command, attach ...string) 
 		send = a.remote.ApplyInLoop
 	}
 	r, err := send(ctx, cmd)
+	// In a job, FillGenerations may have marked the write as partial work on the job's item. If an older cluster refuses that, Detach
+	// removes the mark, and the write is sent again.
 	if cli.Detach(cmd, err) {
 		r, err = send(ctx, cmd)
 	}

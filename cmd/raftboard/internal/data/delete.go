@@ -30,7 +30,8 @@ raftboard delete 'plan/old-*' --yes`,
 		Run: func(ctx context.Context, args []string) error {
 			pattern, hasVersion := cli.AsPattern(args[0]), c.Flags().Changed("if-version")
 			switch {
-			case hasVersion && version == 0: // the board would delete any version
+			// Passed on, a version of 0 would make the board delete whichever version the key has.
+			case hasVersion && version == 0:
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "--if-version is 0, and a delete cannot demand that the key is absent",
 					"name the version that you read, or leave --if-version out")
 			case isPattern(pattern) && (hasVersion || lease.Given() != nil):
@@ -38,7 +39,8 @@ raftboard delete 'plan/old-*' --yes`,
 					a.console.Hint("{delete $pattern --dry-run} shows what matches", pattern))
 			case dryRun, isPattern(pattern) && !yes:
 				return a.previewDelete(ctx, pattern, dryRun)
-			case pattern != args[0]: // "cache/$id" with an empty variable must not delete all of cache
+			// The argument ends in a slash. It is refused, because "cache/$id" with an empty variable must not delete all of cache.
+			case pattern != args[0]:
 				return cli.Refusal(boardpb.Code_CODE_BAD_KEY, args[0]+" ends in /, so nothing was deleted",
 					a.console.Hint("to see the keys below it: {delete $pattern --dry-run}", pattern))
 			case isPattern(pattern):

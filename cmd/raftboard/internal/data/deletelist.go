@@ -21,8 +21,8 @@ import (
 // keysShown is how many keys of a long list a person gets to see.
 const keysShown = 20
 
-// eachPage visits the keys that match a pattern, with the rev of the first page. It reads the next page meanwhile.
-// Afterwards it mentions deeper keys that the pattern leaves out.
+// eachPage calls visit for each page of the keys that match a pattern, and passes it the rev at which the first page was read. While
+// visit runs, it reads the next page. At the end it mentions deeper keys that the pattern leaves out.
 func (a *app) eachPage(ctx context.Context, pattern string, visit func(keys []*wirepb.ListItem, firstRev uint64) error) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -63,7 +63,8 @@ func (a *app) eachPage(ctx context.Context, pattern string, visit func(keys []*w
 	return nil
 }
 
-// firstDeeperKey returns a key that a final * leaves out, or "". A board that cannot have one refuses the read.
+// firstDeeperKey returns a nested key, such as a/b/c, that a pattern such as a/* leaves out, or "". Errors are ignored, because a board
+// whose namespaces allow no such key refuses the read.
 func firstDeeperKey(ctx context.Context, b *client.Board, pattern string) string {
 	for after, more := "", strings.HasSuffix("/"+pattern, "/*"); more; more = after != "" {
 		page, _, _ := b.List(ctx, pattern+"/**", 1, after, client.ReadOptions{})
@@ -75,7 +76,8 @@ func firstDeeperKey(ctx context.Context, b *client.Board, pattern string) string
 	return ""
 }
 
-// noteQueues names the commands that suit items better. It is only advice, so it says nothing if the pattern reaches no queue that can be read.
+// noteQueues suggests cancel or purge if the pattern matches items of a queue, because they suit items better than delete. It is only
+// advice, so it says nothing if the pattern reaches no queue that can be read.
 func (a *app) noteQueues(ctx context.Context, pattern string) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -137,11 +139,12 @@ func (a *app) previewDelete(ctx context.Context, pattern string, dryRun bool) er
 		a.console.Warn("%s", refusal.Message)
 		return nil
 	}
-	a.console.Out.Out = io.Discard // programs have the refusal already, and expect one document
+	// The document printed above includes the refusal. Programs expect one document, so the returned error must not print a second.
+	a.console.Out.Out = io.Discard
 	return &exitcode.Refused{Result: refusal}
 }
 
-// printName serves -o name key by key, so that no list has to be kept.
+// printName prints a key if the output form is -o name. Keys are printed one by one, so that no list has to be kept.
 func (a *app) printName(key string) error {
 	if a.console.Out.Form != render.FormName {
 		return nil

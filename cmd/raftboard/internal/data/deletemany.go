@@ -18,7 +18,8 @@ import (
 const (
 	// singleDeletesAtOnce bounds memory, because the answer to a conflict carries the key's value.
 	singleDeletesAtOnce = 128
-	// sparedInJSON is how many spared keys -o json lists. Standard error names them all.
+	// sparedInJSON is how many spared keys -o json lists. A key is spared if it matches the pattern but is not deleted, for example
+	// because it is held or has changed. Standard error names them all, unless it is a terminal.
 	sparedInJSON = 1000
 )
 
@@ -56,7 +57,9 @@ func (d *deletion) deletePage(ctx context.Context, listed []*wirepb.ListItem, fi
 	keys := make([]*doomedKey, len(listed))
 	for i, it := range listed {
 		keys[i] = &doomedKey{op: &boardpb.Delete{Key: it.Key, IfVersion: it.Version}}
-		if it.Rev > firstRev { // otherwise a key's place in the listing would decide whether a new value survives
+		// A key that was written after the listing began is never deleted. Otherwise its place in the listing would decide whether the
+		// new value survives.
+		if it.Rev > firstRev {
 			keys[i].answer = changedBy(it.Author)
 		}
 	}
@@ -79,7 +82,8 @@ func changedBy(author string) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Message: author + " wrote it after this command began"}
 }
 
-// deleteTogether leaves all keys without an answer if the board refuses one of them.
+// deleteTogether deletes keys in one transaction. If the board refuses one of them, it deletes none and leaves them all without an
+// answer, so that the caller tries each alone.
 func (d *deletion) deleteTogether(ctx context.Context, keys []*doomedKey) error {
 	txn := &boardpb.Txn{}
 	for _, key := range keys {
@@ -114,7 +118,8 @@ func (d *deletion) deleteAlone(ctx context.Context, key *doomedKey) error {
 	return nil
 }
 
-// concernsOneKey tells a refusal after which other keys may still be deleted from trouble that all of them would meet.
+// concernsOneKey tells whether err is a refusal that is about one key only, so that other keys may still be deleted. It is false for
+// trouble that every key would meet.
 func concernsOneKey(err error) bool {
 	r := refusalIn(err)
 	if r == nil || r.Code == boardpb.Code_CODE_UNAUTHENTICATED || r.Code == boardpb.Code_CODE_LOOP_ENDED {

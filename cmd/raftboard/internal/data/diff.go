@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// MaxDiffLines bounds a comparison, which costs the product of both sides.
+// MaxDiffLines bounds the lines on each side of a comparison, whose cost is the product of the two numbers of lines.
 const MaxDiffLines = 2000
 
 // printDiff shows what the newest version changed against the one before.

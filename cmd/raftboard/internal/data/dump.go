@@ -91,10 +91,11 @@ type dumper struct {
 	rows     [][]render.Cell // of the page
 	rowBytes int
 	count    int
-	last     string // the key whose history was shown: an append key has an entry for each of its items
+	// last is the key whose history was printed last. A dump has several entries for an append key, but its history is printed once.
+	last string
 }
 
-// collects tells whether the form wants one document.
+// collects tells whether the output is one JSON or YAML document, which must be collected before it is printed.
 func (d *dumper) collects() bool {
 	return !d.f.markdown && (d.a.console.Out.Form == render.FormJSON || d.a.console.Out.Form == render.FormYAML)
 }
@@ -143,7 +144,8 @@ func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
 	if !d.a.console.Out.Machine() {
 		d.rows = append(d.rows, []render.Cell{{Text: e.GetKey()}, {Text: cli.Num(e.GetVersion())}, {Text: cli.Num(e.GetRev())},
 			{Text: e.GetAuthor()}, {Text: string(e.GetValue())}})
-		if d.rowBytes += len(e.GetValue()); d.rowBytes >= heldBytes { // a history has no bound
+		// The histories of a page's keys may be of any length, so print the rows before they take too much memory.
+		if d.rowBytes += len(e.GetValue()); d.rowBytes >= heldBytes {
 			return d.flush()
 		}
 		return nil

@@ -12,7 +12,7 @@ import (
 // heldBytes is about how much of a long output a command holds in memory.
 const heldBytes = 4 << 20
 
-// dumpDocument gathers a dump in JSON or YAML, so that one which fails prints no part of a document.
+// dumpDocument collects a dump in JSON or YAML before it prints anything, so that a failed dump leaves no partial document.
 type dumpDocument struct {
 	document             spool.Document
 	entries, leases      *spool.List

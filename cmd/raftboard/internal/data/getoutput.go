@@ -5,7 +5,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// getOutput prints the rows of get at the end, or in parts once they are too large for that.
+// getOutput collects the rows of get and prints them at the end. If they take too much memory, it prints them in parts instead.
 type getOutput struct {
 	render.View // what has not been printed
 	printer     *render.Printer

@@ -189,7 +189,8 @@ func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
 	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
 			line := attempttext.Join(attempttext.Course(attempt, log.Attempts...), attempttext.Latest(attempt))
-			// --attempt would find the newer one.
+			// A retry numbers the attempts from 1 again. If a newer attempt has the same number, --attempt finds only that one, so the
+			// hint below names this one by its generation.
 			sharesNumber := slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt })
 			failedBeforeRelease := i > 0 && leaseinfo.IsFailure(attempt.EndedBy) && log.Attempts[i-1].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
 			if attempt.LastLine != "" && (sharesNumber || failedBeforeRelease) {

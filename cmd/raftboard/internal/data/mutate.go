@@ -22,8 +22,8 @@ import (
 // mutateTries is one try and three retries, as in the libraries.
 const mutateTries = 4
 
-// mutation is one call of mutate. It does not use client.Mutate, which knows neither the lease of a job
-// nor pauses that are long enough for a command.
+// mutation is one call of mutate. It does not use client.Mutate, which cannot write under a job's lease, and whose pauses between tries
+// are too short when each try runs a program.
 type mutation struct {
 	*app
 	key     string
@@ -129,7 +129,7 @@ func (m *mutation) retry(ctx context.Context, b *client.Board, ifMissing []byte,
 		if tries == mutateTries {
 			return nil, m.giveUp(ctx, r)
 		}
-		// Rivals take about as long as this try did, so a shorter pause would meet them again.
+		// Other writers take about as long as this try did, so a shorter pause would run into them again.
 		longest := min(max(time.Since(began), 25*time.Millisecond)<<(tries+1), time.Minute)
 		pause := rand.N(longest)
 		if pause > quietWait {

@@ -57,7 +57,7 @@ func isProgram(name string) bool {
 	return err == nil
 }
 
-// runnable adds the shell, interpreter or folder that a command lacks. It returns nil if argv names no program.
+// runnable corrects a command that lacks its shell, interpreter or folder, so that it can run. It returns nil if argv names no program.
 func runnable(argv []string) []string {
 	if len(argv) == 0 {
 		return nil

@@ -30,14 +30,15 @@ const (
 	quietWait = 3 * time.Second
 )
 
-// turnFile leaves the cluster out of the name, because two processes may know one cluster by different addresses.
+// turnFile returns the path of the lock file for a key. The name leaves the cluster out, because two processes may know one cluster by
+// different addresses.
 func turnFile(board, key string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %s %s", os.Getuid(), board, key))
 	return filepath.Join(os.TempDir(), fmt.Sprintf("raftboard-turn-%x", sum[:12]))
 }
 
-// takeTurn waits for the caller's turn, and calls isSlow once if that takes a while. The error says why the caller
-// must do without a turn. It may call leave in either case.
+// takeTurn waits for the caller's turn, and calls isSlow once if that takes a while. An error says why the caller must do without a
+// turn. The caller may call leave even after an error.
 func takeTurn(ctx context.Context, path string, isSlow func()) (leave func(), err error) {
 	defer time.AfterFunc(quietWait, isSlow).Stop()
 	for began := time.Now(); err == nil; {

@@ -66,7 +66,9 @@ func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 	var value []byte
 	if err == nil {
 		value, err = valueOf(output, input, m.text)
-	} else if !errors.Is(err, errTooMuch) { // the command's own status could pass for a conflict or an outage
+		// The command has failed. Its exit status is not passed on, because a script could take it for mutate's status for a conflict or an
+		// outage.
+	} else if !errors.Is(err, errTooMuch) {
 		return nil, &exitcode.Error{Status: exitcode.Other, Msg: unwritten + err.Error(), Hint: m.hintFor(old)}
 	}
 	switch is := typeOf(value); {
@@ -79,7 +81,8 @@ func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 	case is != was && was != nullType:
 		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST,
 			fmt.Sprintf("%sit is %s, but the command printed %s, and only set changes a type", unwritten, was, is), m.hintFor(old))
-	case is == stringType && !m.text && string(value) == input: // as after sed 's/^a/b/'
+	// The command probably expected plain text: sed 's/^a/b/' changes nothing, because a JSON string begins with a quote.
+	case is == stringType && !m.text && string(value) == input:
 		m.console.Warn("note: the value is the same as before; %s", m.hintFor(old))
 	}
 	return value, nil

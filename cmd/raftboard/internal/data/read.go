@@ -109,6 +109,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	for _, key := range matched {
 		answer, read, err := a.getRef(ctx, b, key, f.atRev)
 		if err != nil {
+			// Stop after an interruption or if the cluster is unavailable.
 			if miss(cli.Refused(err)); ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
 				break // every further key would wait as long
 			}
@@ -122,13 +123,16 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		}
 		e := answer.GetEntry()
 		if shown == 0 {
-			shown = read.Rev // --watch starts here: a later key may then show a version twice, but none is missed
+			// --watch continues from the rev of the first read. A key that was read later may then show a version twice, but none is
+			// missed.
+			shown = read.Rev
 		}
 		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
 			a.console.Suggest("1 of $count items: {history $key}", n, e.GetKey())
 		}
 		a.mentionMark(e, jsonform.MarkWord(answer.GetMark()))
-		if l := answer.GetLease(); l.GetCancelled() && !a.console.Out.Machine() { // its value could pass for a result
+		// The value of a cancelled item is still its input, which the user could take for a result.
+		if l := answer.GetLease(); l.GetCancelled() && !a.console.Out.Machine() {
 			a.console.Warn("note: %s has no result: %s", e.GetKey(), render.Safe(l.GetReason()))
 		}
 		if f.raw || f.text {
@@ -349,6 +353,7 @@ func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 	if hint.Local == hint.Windows {
 		empty = a.console.Hint("no keys yet: {append facts/hello world --text}")
 	}
+	// The hint for an empty board is wrong if a pattern or any flag but --limit and --sort has narrowed the listing.
 	if patterns[0] != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.g.Execution != "" {
 		empty = "no such keys"
 	}
@@ -384,8 +389,8 @@ func summaryOf(it *wirepb.ListItem) string {
 	return it.GetSummary()
 }
 
-// listPages returns the first keys in the given order: more than the limit if there are more. A node
-// lists by key, so any other order has to look at every key, but it keeps only those that can be shown.
+// listPages returns the first keys in the given order. It returns up to one key more than the limit, so that the caller sees whether
+// there are more. A node lists by key, so for any other order listPages must read every key, but it keeps only those that can be shown.
 func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f listFlags, by listOrder) (items []*wirepb.ListItem, rev uint64, err error) {
 	after, wanted, opts := f.after, int(f.limit)+1, a.remote.ReadingAt(f.atRev)
 	var cursor *wirepb.ListItem

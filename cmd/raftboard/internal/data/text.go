@@ -44,7 +44,8 @@ func (a *app) checkBesideText(text bool) error {
 	return nil
 }
 
-// noteCapturedTable speaks up in x=$(raftboard get KEY), whose author expects the value.
+// noteCapturedTable suggests --text if the table of get goes to a pipe or file that the user did not ask a table for. In x=$(raftboard
+// get KEY), the script's author expects the bare value.
 func (a *app) noteCapturedTable(key string, f getFlags) {
 	flags := a.console.Command.Flags()
 	wantsTable := flags.Changed("output") || flags.Changed("no-headers") || f != getFlags{}

@@ -66,7 +66,9 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 				if hidesReads && jsonform.IsReceipt(e) {
 					return nil
 				}
-				if f.count > 0 && shown == f.count { // a poll looks one event ahead, to say where to continue
+				// --count events have been shown. With --no-follow, the command reads one event more, only to say from which rev to
+				// continue.
+				if f.count > 0 && shown == f.count {
 					switch {
 					case e == nil:
 						a.console.Warn("the snapshot has more entries: a larger --count shows them")
@@ -188,8 +190,8 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	}
 }
 
-// noteSingleKeys speaks up if a missing key seems to be meant as the name of the keys below it.
-// It runs once the watch is open, so that no change is missed meanwhile.
+// noteSingleKeys prints a note if the user watches a key that does not exist, such as cache, and probably means the keys below it. It
+// runs once the watch is open, so that no change is missed meanwhile.
 func (a *app) noteSingleKeys(ctx context.Context, b *client.Board, patterns []string) {
 	for _, key := range patterns {
 		if isPattern(key) {
@@ -207,7 +209,8 @@ func (a *app) noteSingleKeys(ctx context.Context, b *client.Board, patterns []st
 	}
 }
 
-// noteOneLevel is for a pattern such as cache*, which in Redis and etcd also matches cache/a.
+// noteOneLevel prints a note if a pattern such as cache* leaves out existing keys such as cache/a. In Redis and etcd, it would match
+// them.
 func (a *app) noteOneLevel(ctx context.Context, b *client.Board, pattern string) {
 	if strings.Contains(pattern, "/") || pattern == "**" {
 		return

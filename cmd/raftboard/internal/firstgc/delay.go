@@ -17,7 +17,8 @@ func delay() runtime.Cleanup {
 	if os.Getenv("GOGC") != "" {
 		return runtime.Cleanup{}
 	}
-	garbage := new(*byte) // with a pointer, so that it shares its allocation with nothing
+	// The object holds a pointer, because Go may pack tiny objects without pointers into one allocation, which would keep it alive.
+	garbage := new(*byte)
 	return runtime.AddCleanup(garbage, restore, debug.SetGCPercent(startPercent))
 }
 

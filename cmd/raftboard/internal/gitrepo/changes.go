@@ -28,7 +28,8 @@ func StateOf(ctx context.Context, dir string) (State, error) {
 		} else if n, isFile := wordsBeforePath[kind]; isFile {
 			words := strings.SplitN(entry, " ", n+1)
 			path := words[len(words)-1]
-			state[strings.ToValidUTF8(path, "?")] = versionOf(filepath.Join(dir, path)) // JSON must be able to keep it
+			// The path is made valid UTF-8, because a State must survive being stored as JSON.
+			state[strings.ToValidUTF8(path, "?")] = versionOf(filepath.Join(dir, path))
 		}
 	}
 	return state, nil

@@ -60,7 +60,8 @@ func Exclude(ctx context.Context, path string) (list string, err error) {
 	return list, nil
 }
 
-// addLine appends, because Git takes the other lines as bytes, in whatever encoding they are.
+// addLine adds a line to a file unless the file has it. It appends instead of rewriting the file, because Git takes the other lines as
+// bytes, in whatever encoding they are.
 func addLine(path, line string) error {
 	old, _ := os.ReadFile(path) // it may be missing, and opening it reports any other trouble
 	if strings.Contains("\n"+string(old), "\n"+line+"\n") {

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// Ignored tells which of some names in dir Git ignores, by the rules that apply below top. If top has no repository,
-// an empty one stands in, so that its .gitignore files count all the same.
+// Ignored tells which of the given names in dir are ignored by Git. top is the top of the work tree whose rules apply. If top has no
+// repository, an empty one stands in, so that its .gitignore files count all the same.
 func Ignored(ctx context.Context, top, dir string, names ...string) (map[string]bool, error) {
-	// Git's hooks get variables that name one repository, which need not be this one.
+	// Inside a Git hook, GIT_ variables name a repository that need not be this one, so they are dropped.
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GIT_") && !strings.HasPrefix(v, "GIT_CONFIG") })
 	if _, err := os.Stat(filepath.Join(top, ".git")); err != nil {
 		empty, err := os.MkdirTemp("", "raftboard-git")
@@ -26,8 +26,9 @@ func Ignored(ctx context.Context, top, dir string, names ...string) (map[string]
 		}
 		env = append(env, "GIT_DIR="+empty, "GIT_WORK_TREE="+top)
 	}
-	// With the index, check-ignore would take a name for a pattern, and compare it with every tracked file.
-	// So a second command takes the tracked names out again.
+	// A tracked file is never ignored. But check-ignore runs without the index, because with it, it would take each name for a pattern
+	// and compare it with every tracked file. So the first command marks the names that the rules match, and the second, ls-files,
+	// unmarks those that are tracked.
 	ignored := map[string]bool{}
 	for i, args := range [][]string{{"check-ignore", "-z", "--stdin", "--no-index"}, {"ls-files", "-z"}} {
 		var stderr strings.Builder

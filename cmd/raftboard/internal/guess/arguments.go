@@ -13,7 +13,7 @@ import (
 
 // This file rearranges the arguments of a mistaken command line, mostly from the way that another tool takes them.
 
-// theirs tells whether the user typed one of these commands of other tools.
+// theirs tells whether the user typed one of these commands of other tools. The names are separated by spaces.
 func (l *Line) theirs(names string) bool {
 	return slices.Contains(strings.Fields(names), strings.ToLower(l.Unknown))
 }
@@ -57,8 +57,10 @@ func (l *Line) absorb(form *Line) {
 		jq(". + " + rest[0])
 	case l.theirs("assign reassign handoff") && len(rest) == 1:
 		l.add("for", rest[0])
-	case l.theirs("rollback revert undo"): // the row's note says how to name the version
-	case l.theirs("hget hmget hexists"): // the row's note says how to pick the field
+	// The further arguments are dropped. The note in the table Words says how to name the version.
+	case l.theirs("rollback revert undo"):
+	// Likewise, the note in the table Words says how to pick the field.
+	case l.theirs("hget hmget hexists"):
 	case l.theirs("lrange xrange xrevrange"):
 		l.note("this takes no range, but --limit shortens the list")
 	case isAmount && l.theirs("blpop brpop"):
@@ -69,12 +71,14 @@ func (l *Line) absorb(form *Line) {
 	l.args = l.args[:1]
 }
 
-// feedValues makes an item of each value of a post, if they are clearly not the words of one text.
+// feedValues rewrites a post with several values so that they are piped to --from -, and each becomes an item. It returns false unless
+// the values are clearly separate, and not the words of one text.
 func (l *Line) feedValues() bool {
 	values := l.args[1:]
 	allJSON := !slices.ContainsFunc(values, func(v string) bool { return !json.Valid([]byte(v)) })
 	allFiles := !slices.ContainsFunc(values, func(v string) bool { _, err := os.Stat(v); return err != nil })
-	if allFiles && l.lead != "" && !slices.ContainsFunc([]string{"result", "attach", "from"}, l.has) { // as after docs/*.txt
+	// The values are the names of files, as after the shell has expanded docs/*.txt. l.lead is set if the post has --to.
+	if allFiles && l.lead != "" && !slices.ContainsFunc([]string{"result", "attach", "from"}, l.has) {
 		l.drop("text")
 		l.note("this posts the names; add --attach-from line to send the files too")
 	}
@@ -95,7 +99,8 @@ func (l *Line) feedValues() bool {
 	return true
 }
 
-// askAbout turns a command that takes no queue or item, and was given one, into the command that describes it.
+// askAbout handles a command that takes no queue or item, but was given one. It replaces the command with why for an item, and with
+// claims for a queue.
 func (l *Line) askAbout() {
 	subject := cli.First(l.args)
 	isItem := strings.Contains(strings.Trim(subject, "/"), "/") && !strings.Contains(subject, "*")
@@ -111,7 +116,8 @@ func (l *Line) askAbout() {
 	l.note("claims lists and counts the items of a queue, and why KEY explains one item")
 }
 
-// Finish adds to a corrected line what its command would otherwise say in a second message.
+// Finish corrects the further mistakes for which the suggested command would be refused or misunderstood, so that the user need not go
+// through a second error.
 func (l *Line) Finish() {
 	isPattern := strings.Contains(cli.First(l.args), "*") || cli.First(l.args) == "PATTERN"
 	if l.is("delete") && isPattern && !l.has("yes") {
@@ -143,7 +149,7 @@ func hasRedirectedInput() bool {
 // postedLine is a constant: what post prints for a person.
 var postedLine = lazyregexp.New(`^posted (\S+) +version \d+ +rev \d+$`)
 
-// takeKeyOfPost is for a script that has taken all the output of post for the key.
+// takeKeyOfPost handles a script that passed the whole output of post where a key belongs. It keeps only the key.
 func (l *Line) takeKeyOfPost() {
 	if match := postedLine.FindStringSubmatch(strings.Join(l.args, " ")); match != nil {
 		l.args, l.changed = match[1:], true

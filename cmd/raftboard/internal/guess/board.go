@@ -27,8 +27,9 @@ var verbs = map[string]mend.Verb{
 	"queue list": mend.Queue, "queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
 }
 
-// Mend asks the board why the line would still be refused, and corrects it where it can: its key, its pattern or its
-// command. If no correction works, it drops the line. The console must have been prepared for this line.
+// Mend asks the board why the command line would still be refused, and corrects it where it can: its key, its pattern or its command. If
+// no correction works, it sets l.cmd to nil, so that no line is suggested. refused is the error of the line as it was typed. The console
+// must have been prepared for this line.
 func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, refused error) {
 	l.widenFlags(refused)
 	verb, known := verbs[strings.TrimSpace(l.verb()+" "+l.lead)]
@@ -74,7 +75,8 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	}
 }
 
-// widenFlags corrects a bare name in a flag that takes a pattern.
+// widenFlags turns a bare name into NAME/** where a flag takes a pattern. It always does so for --in, and for --after and --on only if
+// the board has refused that name.
 func (l *Line) widenFlags(err error) {
 	undeclared := ""
 	if refused, is := errors.AsType[*exitcode.Refused](err); is {
@@ -92,7 +94,8 @@ func (l *Line) widenFlags(err error) {
 
 // widen corrects a command that takes one key, but was given a queue or a pattern.
 func (l *Line) widen(pattern string) {
-	lacksName := l.is("claim") && strings.HasSuffix(l.args[0], "/") // as after an empty variable
+	// A key such as claims/ comes from an empty variable in a script, and must not become a claim of any item.
+	lacksName := l.is("claim") && strings.HasSuffix(l.args[0], "/")
 	if lacksName || len(l.args) > 1 || !strings.Contains(pattern, "*") {
 		return
 	}
@@ -113,7 +116,7 @@ func (l *Line) keepGlobalFlags() {
 	l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return l.cmd.Root().Flag(o.name) == nil })
 }
 
-// takes rules out the corrections that a command cannot use.
+// takes tells whether the line's command can use the correction.
 func (l *Line) takes(call mend.Call, fix mend.Fix) bool {
 	switch {
 	case l.is("mutate"):
@@ -150,7 +153,7 @@ func (l *Line) apply(call mend.Call, fix mend.Fix) {
 	}
 }
 
-// mendValue adds --text for prose. It returns false for broken JSON, which that flag would store as a string.
+// mendValue adds --text if the value is prose. It returns false if the value is broken JSON, which must not be stored as a string.
 func (l *Line) mendValue(con *cli.Console, refused error) bool {
 	given := cli.First(l.args[1:])
 	if con.Command.Flag("text").Value.String() == "true" || placeholder.MatchString(given) {

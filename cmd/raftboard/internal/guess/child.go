@@ -30,7 +30,8 @@ func (l *Line) mendChild() {
 		}
 		return
 	}
-	if m.Stdin && l.is("run") { // run puts no input on stdin, and suggests its own fix
+	// The correction would have the command read its input from stdin. But run puts none there, and suggests its own fix.
+	if m.Stdin && l.is("run") {
 		return
 	}
 	l.note(m.Cause)

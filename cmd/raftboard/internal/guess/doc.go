@@ -1,3 +1,4 @@
-// Package guess turns a refused command line into one that works. It translates the words and flags of other tools
-// by the tables in words.go, and then has package mend clear the obstacles on the board. It never runs the line.
+// Package guess turns a refused command line into one that works. It translates the words and flags of other tools by the tables in
+// words.go. It then asks package mend how to correct what the board would still refuse, such as a key outside every namespace. It never
+// runs the line.
 package guess

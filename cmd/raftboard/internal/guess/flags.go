@@ -13,8 +13,8 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
-// scan sorts the words after the command into arguments, flags and a child's command. It returns false if a flag has
-// no counterpart here, and goes on all the same, so that the line keeps the flags that choose its board.
+// scan sorts the words after the command into arguments, flags and a child's command. It returns false if a flag has no counterpart in
+// raftboard. Even then it scans the remaining words, so that the line keeps the flags that choose its board.
 func (l *Line) scan(words []string) bool {
 	s := scanner{Line: l, rest: words}
 	understood := true
@@ -98,6 +98,8 @@ func flagOf(cmd *cobra.Command, name string) *pflag.Flag {
 	return cmd.Flags().Lookup(name)
 }
 
+// flag adds one flag to the line, and takes its value from the next word if it needs one. It returns false if the flag lacks its value
+// or cannot be translated.
 func (s *scanner) flag(word string) bool {
 	name, given, joined := splitFlag(word)
 	f := flagOf(s.cmd, name)
@@ -157,6 +159,8 @@ func commonFlag(cmd *cobra.Command, name string) (Flag, bool) {
 	return Flag{}, false
 }
 
+// foreignFlag translates a flag that the command lacks, by the tables in words.go. given is its value if joined is true. Otherwise a
+// value is the next word. It returns false if there is no translation.
 func (s *scanner) foreignFlag(name, given string, joined bool) bool {
 	row, known := FlagOf(s.cmd, name)
 	if !known {

@@ -15,7 +15,8 @@ import (
 
 // A Line is a command line that has been taken apart.
 type Line struct {
-	Unknown string // the words that name no command of ours, if the table has them
+	// Unknown is the command as the user typed it, if that is another tool's command from the table Words, or ours in the wrong case.
+	Unknown string
 	Stray   string // the first flag that neither the command nor a table has
 	Notes   []string
 
@@ -77,7 +78,7 @@ func (l *Line) note(text string) {
 // Changed tells whether there is a line that differs from what was typed.
 func (l *Line) Changed() bool { return l.cmd != nil && l.changed }
 
-// Words returns the arguments of the binary, or nil if there is no line.
+// Words returns the corrected line's words after "raftboard", or nil if no line can be suggested.
 func (l *Line) Words() []string {
 	if l.cmd == nil {
 		return nil
@@ -102,10 +103,13 @@ func (l *Line) Words() []string {
 
 func isDashed(word string) bool { return len(word) > 1 && word[0] == '-' }
 
-// Quoted words the line for a shell. A word in capitals stands for whatever is secret or too long, and a note says so.
+// Quoted returns the line as it is typed in a shell. A word that is secret or too long is replaced with TOKEN or VALUE, and for VALUE a
+// note says so.
 func (l *Line) Quoted() string {
 	text, before := "raftboard", ""
 	for _, word := range l.Words() {
+		// name is the word before this one, such as --token, by which the method shown judges whether this one is a secret. It is left
+		// empty for a long flag and for a subcommand of token, which are no secrets.
 		name := before
 		if isOurs := strings.HasPrefix(word, "--") && before != "--token"; isOurs || l.is("token "+word) {
 			name = ""

@@ -16,7 +16,8 @@ func (s *scanner) isBareWait(f *pflag.Flag) bool {
 		return false
 	}
 	next := cli.First(s.rest)
-	if number.MatchString(next) { // it is the item's value if nothing else can be
+	// A number after --wait is taken for the item's value, and not for a duration, if the post has no other value.
+	if number.MatchString(next) {
 		hasInput := s.has("from") || s.has("file") || s.has("attach")
 		return len(s.args) == 1 && len(s.rest) == 1 && !hasInput
 	}
@@ -34,7 +35,8 @@ func (l *Line) askForResult() {
 func (l *Line) mendWait() bool {
 	switch {
 	case l.has("from") && l.has("result"):
-		if l.changed { // otherwise post itself has said so
+		// If the line is still as it was typed, post's own error has given this advice already.
+		if l.changed {
 			l.note("to wait for the items of a file, post it, and then run raftboard results PATTERN --wait forever")
 		}
 		return false

@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/messages/recipient"
 )
 
-// spareArguments is a constant: how many arguments a command takes, and the flag that takes the words after them.
+// spareArguments is a constant: for each command, the number of arguments that it takes (after), and the flag that the user probably
+// meant any further words for.
 var spareArguments = map[string]struct {
 	after int
 	flag  string
@@ -56,6 +57,7 @@ func (l *Line) mendTeamCommand() {
 			l.note("this waits for the next change; results PATTERN --wait forever waits for items to end")
 		}
 	case l.is("complete") && l.has("result") && !l.has("text"):
+		// A result that is not JSON needs --text, unless it begins like JSON, @FILE or -.
 		if result := l.valueOf("result"); !json.Valid([]byte(result)) && strings.IndexAny(result, `{["@-`) != 0 {
 			l.add("text")
 		}

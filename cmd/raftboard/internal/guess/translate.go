@@ -19,6 +19,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	cmd, rest := findCommand(root, words)
 	l.cmd = cmd
 	l.changed = l.verb() != strings.Join(words[:len(words)-len(rest)], " ")
+	// form is our counterpart of another tool's command, parsed from the table Words. It stays nil if the user typed one of ours.
 	var form *Line
 	if (cmd == root || cli.OnlyGroups(cmd)) && !l.namesQueue(rest) {
 		word, length := lookUp(words)
@@ -135,7 +136,8 @@ func lookUp(words []string) (row Word, length int) {
 func parseForm(root *cobra.Command, ours string) *Line {
 	cmd, rest := findCommand(root, strings.Fields(ours))
 	form := &Line{cmd: cmd}
-	form.scan(rest) // a test parses every row
+	// The scan succeeds, because a test parses every row of the table Words.
+	form.scan(rest)
 	return form
 }
 
@@ -144,7 +146,8 @@ func parseForm(root *cobra.Command, ours string) *Line {
 func (l *Line) fill(form *Line, understood bool) {
 	takesMany := strings.HasSuffix(cli.First(form.args), "…")
 	tooMany := len(l.args) > len(form.args) && !takesMany
-	// These words are followed by a program or a file, where our commands want a queue.
+	// The other tool's command takes a program or a file as its argument, where ours takes a queue. The user's arguments are then of no
+	// use.
 	otherSubject := form.has("from") || slices.Contains(form.child, "{}")
 	if tooMany && l.is("delete") {
 		l.note(hint.Local.Reword("delete takes one key at a time, or a pattern such as 'cache/*' with --yes"))
@@ -157,7 +160,8 @@ func (l *Line) fill(form *Line, understood bool) {
 			l.args = append(l.args, strings.TrimSuffix(blank, "…"))
 		}
 	}
-	if l.is("list", "watch") && cli.First(l.args) == "*" { // which elsewhere matches every key
+	// In other tools, * matches every key. Our commands do that when they get no pattern.
+	if l.is("list", "watch") && cli.First(l.args) == "*" {
 		l.args = nil
 	}
 	l.lead = form.lead
@@ -172,7 +176,8 @@ func (l *Line) fill(form *Line, understood bool) {
 	}
 }
 
-// gatherValue makes a key and one value of KEY=VALUE, of several words, and of Redis's SET with its options.
+// gatherValue reduces the arguments of set, append or post to a key and one value. It handles KEY=VALUE, a value of several words, and
+// Redis's SET with its options. It returns false if it cannot tell what was meant.
 func (l *Line) gatherValue() bool {
 	if key, given, joined := strings.Cut(cli.First(l.args), "="); joined && len(l.args) == 1 {
 		l.args, l.changed = []string{key, given}, true

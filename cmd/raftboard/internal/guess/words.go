@@ -2,7 +2,7 @@ package guess
 
 import "raftboard/internal/errors/hint"
 
-// A Word leads from the commands of other tools to ours.
+// A Word is a row of the table Words. It maps commands of other tools to our counterpart.
 type Word struct {
 	Theirs string // in lower case, separated by commas
 	Ours   string // the user's arguments replace those in capitals; empty if raftboard has no such thing
@@ -130,7 +130,7 @@ var Words = []Word{
 	{"ui, dashboard, flower", "", "each node serves the dashboard, by default at http://localhost:8972/ui/"},
 }
 
-// A Flag leads from the flags of other tools to ours.
+// A Flag is a row of the table Flags or commonFlags. It maps flags of other tools to our counterpart.
 type Flag struct {
 	Commands string // of ours, separated by spaces
 	Theirs   string // without dashes, separated by spaces
@@ -143,18 +143,19 @@ type Flag struct {
 type Operand int
 
 const (
-	nothing  Operand = iota // the flag stands alone
-	value                   // our flag takes it, or it is dropped
-	retries                 // our flag counts the first attempt too
-	state                   // it is the name of our flag
-	subject                 // it is our first argument
-	argument                // it is our last argument
-	script                  // it is the command to run, for a shell
-	asPrefix                // the flag stands alone, and our first argument becomes a pattern
-	noWay                   // no line does what the flag asks for
+	nothing Operand = iota // the flag stands alone
+	value                  // our flag takes it, or it is dropped
+	// The word is a number of retries. Our flag takes one more, because it counts the first attempt too.
+	retries
+	state    // it is the name of our flag
+	subject  // it is our first argument
+	argument // it is our last argument
+	script   // it is the command to run, for a shell
+	asPrefix // the flag stands alone, and our first argument becomes a pattern
+	noWay    // no line does what the flag asks for
 )
 
-// commonFlags is a constant: the rows for any command that has our flag, and no row in Flags.
+// commonFlags is a constant: rows that apply to every command that has the flag in Ours. A matching row in Flags wins over them.
 var commonFlags = []Flag{
 	{Theirs: "format fmt write-out output-format", Ours: "--output", Takes: value},
 	{Theirs: "json", Ours: "--output=json"},
@@ -176,7 +177,7 @@ var commonFlags = []Flag{
 	{Theirs: "last tail top", Ours: "--limit", Takes: value},
 }
 
-// Flags is a constant: the first row that matches counts.
+// Flags is a constant: the flags of other tools, for each of our commands. The first row that matches counts.
 var Flags = []Flag{
 	{"set append", "ttl ex px expire expires expiry lease", "", value, noExpiry},
 	{"set", "nx create if-absent if-not-exists", "", noWay, "leave it out: without --if-version, set only creates a key"},

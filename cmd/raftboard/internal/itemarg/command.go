@@ -61,7 +61,8 @@ func (c Command) Filler() func(value []byte) ([]string, error) {
 	}
 }
 
-// optionsEndBefore ignores the -- of a wrapper, which in "sudo -- rm {}" does not protect rm.
+// optionsEndBefore tells whether a -- comes before argument i, so that the program cannot take that argument for an option. It ignores
+// the -- of a wrapper, which in "sudo -- rm {}" does not protect rm.
 func (c Command) optionsEndBefore(i int) bool {
 	return slices.Contains(c.Argv[min(programOf(c.Argv), i):i], "--")
 }
@@ -69,7 +70,8 @@ func (c Command) optionsEndBefore(i int) bool {
 // AllowingDash returns the command with the -- that lets an input begin with a dash.
 func (c Command) AllowingDash() Command {
 	if s, is := c.shellCode(); is && slices.Index(c.Argv, c.Placeholder) > s.at+1 {
-		return c.with(c.Argv[:s.at+1], []string{"--"}, c.Argv[s.at+2:]) // as $0, because one more argument would become $1
+		// In "sh -c CODE NAME {}", the -- replaces NAME and so becomes $0. As an additional argument it would become $1.
+		return c.with(c.Argv[:s.at+1], []string{"--"}, c.Argv[s.at+2:])
 	}
 	first := slices.Index(c.Argv, c.Placeholder)
 	return c.with(c.Argv[:first], []string{"--"}, c.Argv[first:])

@@ -13,8 +13,8 @@ import (
 // This file finds commands that may run, but probably do not get the item's input, such as one with {} but without -I.
 // They get a warning, whereas those in refusals.go are refused.
 
-// Each pattern is a constant: what people write for the input, for one of its fields and for the key, and the programs that
-// have their own use for braces.
+// Each pattern is a constant: the first four match what people write in a command where they want the item's input, one of its fields or
+// its key. usesBraces matches the programs that have their own use for braces.
 var (
 	inputWord   = lazyregexp.New(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
 	fieldWord   = lazyregexp.New(`^\{(\.\w+)+\}$`)
@@ -65,7 +65,8 @@ func (c Command) doubtWithoutFlag() *Mistake {
 	return nil
 }
 
-// withoutShell is for Windows, whose cmd cannot put a text in place of a word without interpreting it.
+// withoutShell returns a Mistake whose fix is a program of the user's own. It is for Windows, whose cmd cannot put a text in place of a
+// word without interpreting it.
 func (c Command) withoutShell(word, advice string) *Mistake {
 	return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: advice, Fix: c.with([]string{"PROGRAM"})}
 }
@@ -88,7 +89,7 @@ func scriptWithFields(argv []string) string {
 const argumentsOnly = "echo printf basename dirname realpath ls stat du file touch mkdir rm rmdir cp mv ln chmod chown " +
 	"curl wget ping dig host convert magick identify mogrify unzip"
 
-// namesStdin is a constant: the arguments with which those programs do, such as -, @-, png:- and -K-.
+// namesStdin is a constant: the arguments that make such a program read standard input, such as -, @-, png:- and -K-.
 var namesStdin = lazyregexp.New(`(^|[@:=<]|^-[A-Za-z])-($|;)|/dev/(stdin|fd/0)`)
 
 // UnreadInput returns a Mistake if a worker's command never reads standard input. Its user probably expects the input
@@ -113,7 +114,8 @@ func suggestFlag(cause string, fix Command) *Mistake {
 	return m
 }
 
-// strayPlaceholder returns a word that seems to stand for the input. Braces in JSON and in code other than a shell's do not.
+// strayPlaceholder returns a word that seems to stand for the input, such as {}, or "". It ignores braces that are a part of JSON, or of
+// code in a language other than the shell's.
 func (c Command) strayPlaceholder() string {
 	scripts := scriptsOf(c.Argv)
 	for i, word := range c.Argv {
@@ -126,6 +128,7 @@ func (c Command) strayPlaceholder() string {
 		isString := strings.Contains(word, `"`+found+`"`) || strings.Contains(word, "'"+found+"'")
 		isCode := slices.ContainsFunc(scripts, func(s script) bool { return s.at == i && !s.shell })
 		switch {
+		// The braces belong to a program such as find, or to Python's str.format.
 		case usesBraces.MatchString(before), strings.Contains(word, ".format("):
 		case word == found, isString:
 			return found

@@ -54,7 +54,7 @@ func (s syntax) takesValue(option string) bool {
 	return strings.IndexAny(option, s.short) == len(option)-1
 }
 
-// commandAfter returns where the command begins that the program at an index starts, or len(argv).
+// commandAfter returns the index of the command that the wrapper at argv[program] starts, or len(argv) if there is none.
 func (s syntax) commandAfter(argv []string, program int) int {
 	operands := s.operands
 	for i := program + 1; i < len(argv); i++ {
@@ -65,6 +65,7 @@ func (s syntax) commandAfter(argv []string, program int) int {
 			}
 		case operands > 0:
 			operands--
+		// Skip a NAME=VALUE that env or sudo takes before the command.
 		case oneOf(nameOf(argv[program]), "env sudo") && assignment.MatchString(argv[i]):
 		default:
 			return i
@@ -133,6 +134,7 @@ func matches(expression, word string) bool {
 // script is an argument that an interpreter runs.
 type script struct {
 	language
+	// program and at are the indexes of the interpreter and of the script in the command line.
 	program, at int
 	isCode      bool // an option such as -c has announced it
 }

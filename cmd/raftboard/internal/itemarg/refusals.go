@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// Blank stands for the caller's code in an example. One that ran as it is would complete items without doing their work.
+	// Blank stands for the user's own code in a suggested command. It cannot run, on purpose: an example that ran unchanged would
+	// complete items without doing their work.
 	Blank = "YOUR_CODE"
 	// FillIn is the advice that goes with an example.
 	FillIn = "write your own code in place of " + Blank
@@ -30,14 +31,15 @@ type Mistake struct {
 	IsExample bool // Fix has Blank in place of the caller's own code, which could not be rewritten
 }
 
-// Refusal returns why -I cannot serve a command, or nil. The path is the file that its program resolves to, if any.
+// Refusal returns why the command cannot be used with -I, or nil. path is the file that its program resolves to, if that is known.
 func (c Command) Refusal(path string) *Mistake {
 	if c.Placeholder == "" {
 		return nil
 	}
 	m := c.firstRefusal(path)
 	if m != nil && !m.Stdin {
-		if next := m.Fix.firstRefusal(""); next != nil { // one message has to clear all obstacles
+		// If the fix would itself be refused, suggest the fix for that, so that the user needs only one more try.
+		if next := m.Fix.firstRefusal(""); next != nil {
 			next.Cause, next.IsExample = m.Cause, next.IsExample || m.IsExample
 			return next
 		}

@@ -24,12 +24,14 @@ func quoting(code string) []byte {
 		switch c := code[i]; {
 		case c == open:
 			open = 0
+		// Within single quotes, no other byte is special.
 		case open == '\'':
 		case c == '\\':
 			i++
 			quotes[i] = c
 		case strings.HasPrefix(code[i:], "$("):
 			outer, open = append(outer, open), 0
+		// Within double quotes, the bytes of the remaining cases are not special.
 		case open == '"':
 		case c == '\'' || c == '"':
 			open = c
@@ -85,8 +87,8 @@ func asScript(argv []string, pairs ...string) string {
 	return strings.Join(words, " ")
 }
 
-// Each pattern is a constant: in a shell's script, a use of the first argument, any way to read an argument,
-// and a way to get other arguments than those of the command line.
+// Each pattern is a constant: it matches a part of a shell's script. firstArgument matches a use of the first argument, and anyArgument
+// every way to read an argument. ownArguments matches a function or a "set", after which $1 need not come from the command line.
 var (
 	firstArgument = lazyregexp.New(`\$[1@*]|\$\{[1@*][}%#/]`)
 	anyArgument   = lazyregexp.New(`\$\{?[#!]?[0-9@*#]|\b(for|getopts|source)\b|(^|\s)\. `)

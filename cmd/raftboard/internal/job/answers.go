@@ -41,8 +41,10 @@ const (
 type answers struct {
 	items    map[string]*answered
 	warnings *lineWriter
-	others   *stream // the lines that answer nothing; answers reach the board as results and reasons
-	mask     Mask
+	// others takes the lines that are no valid answer, for the log. Answers are not logged, because they reach the board as results and
+	// as reasons of failures.
+	others *stream
+	mask   Mask
 
 	line     []byte
 	overlong bool
@@ -52,10 +54,12 @@ type answers struct {
 }
 
 type answered struct {
-	*Answer                 // nil until a line answers
-	line    int             // that answered
-	flaw    string          // what is wrong with the first line that names the item but is no valid answer
-	counts  json.RawMessage // of the last line that has any; they were spent even if its answer is flawed
+	*Answer // nil until a line answers
+	// line is the number of the line that gave the answer. It becomes 0 once two lines have disagreed.
+	line int
+	flaw string // what is wrong with the first line that names the item but is no valid answer
+	// counts are the costs that the item's latest line with counts has reported. They were spent even if that line's answer is flawed.
+	counts json.RawMessage
 }
 
 func newAnswers(keys []string, log Log) *answers {
@@ -87,7 +91,8 @@ func (a *answers) endLine() {
 		return
 	}
 	fields, flaw := fieldsOf(line)
-	if at := bytes.IndexByte(line, '{'); at > 0 && !overlong { // a log line without its newline must not hide whose answer it spoils
+	// A log message without a newline may stand before the answer. The line is still flawed, but its key shows which item it was for.
+	if at := bytes.IndexByte(line, '{'); at > 0 && !overlong {
 		if behind, wrong := fieldsOf(line[at:]); wrong == "" {
 			fields, flaw = behind, "has text before its JSON object; log to stderr"
 		}
@@ -126,7 +131,8 @@ func (a *answers) endLine() {
 	}
 }
 
-// reject logs a line that answers nothing, and keeps its flaw for the reason of the items that stay without an answer.
+// reject warns of a line that is no valid answer. It keeps the flaw, which becomes the reason of the failure for an item that gets no
+// other answer.
 func (a *answers) reject(item *answered, flaw string, line []byte) {
 	flaw = fmt.Sprintf("line %d of the output %s", a.number, flaw)
 	if item != nil {
@@ -141,7 +147,8 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 	_, _ = fmt.Fprintf(a.warnings, "warning: %s: %s\n", flaw, line) // it cannot fail
 }
 
-// warnOfUnknown points out, once for a batch, that a field is not stored. A filter may pass on the fields of its input.
+// warnOfUnknown points out, once for a batch, that an answer has a field that is not stored. The fields of the input lines get no
+// warning, because a filter such as jq may pass them on.
 func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessage) {
 	for name := range fields {
 		switch name {
@@ -167,7 +174,8 @@ func (e flawError) Is(target error) bool {
 	return target == ErrNotText && strings.HasSuffix(string(e), notUTF8)
 }
 
-// fieldsOf splits a JSON object. Together with a flaw, it returns the fields before it, which may name the item.
+// fieldsOf splits a JSON object into its fields. If the line has a flaw, it also returns the fields that come before the flaw, because
+// they may name the item.
 func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 	const notOneObject = "is not one JSON object; print one a line, as jq -c does, and log to stderr"
 	if bytes.IndexByte(line, 0) >= 0 { // as in UTF-16
@@ -221,7 +229,8 @@ func plainFields(line []byte) (fields map[string]json.RawMessage) {
 	for _, value := range fields {
 		quotes += bytes.Count(value, []byte(`"`))
 	}
-	if quotes != bytes.Count(line, []byte(`"`)) { // a field may stand twice
+	// If the line has more quotes than the parsed fields account for, a field may stand twice. The decoder must then read it.
+	if quotes != bytes.Count(line, []byte(`"`)) {
 		return nil
 	}
 	return fields
@@ -249,7 +258,8 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 		if err != nil || d < 0 {
 			flaw = fmt.Sprintf(`has a %q that is neither seconds nor a duration such as "30s", nor an HTTP date`, name)
 		}
-		if hasResult || answer.Park { // a zero is then a field that was not set
+		// With a result or "park", a delay of 0 is only a field that was not set. Otherwise it asks for the shortest delay, forZero.
+		if hasResult || answer.Park {
 			return d
 		}
 		return cmp.Or(d, forZero)
@@ -266,7 +276,8 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 		return nil, `has a "park" that is neither true nor false`
 	case answer.Park && later > time.Millisecond:
 		return nil, `has both "park" and "retry_after" or "pause_worker", which exclude each other`
-	case hasResult && reason == "" && givesBack: // obeying it would drop the result, perhaps for ever
+	// Giving the item back would drop its result, perhaps for ever, so the line counts as flawed.
+	case hasResult && reason == "" && givesBack:
 		return nil, `has a "result" beside "park", "retry_after" or "pause_worker"; print those only with an "error"`
 	case fails || givesBack:
 		answer.Err = errors.New(cmp.Or(reason, "the command gave no reason"))
@@ -307,7 +318,8 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 		case item.Answer != nil:
 			item.Counts = item.counts
 			all[key] = *item.Answer
-		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
+		// The command ended well, so the flaw is the cause. After a failure, the line was probably just cut short.
+		case item.flaw != "" && ended == nil:
 			all[key] = Answer{Err: failkind.Check(flawError(item.flaw)), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
 			all[key], cutShort = Answer{Err: ended, Counts: item.counts}, true

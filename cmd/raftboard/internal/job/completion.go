@@ -23,8 +23,8 @@ type completion struct {
 	Copies     []string         `json:"copies"` // the files that are there only for this completion
 }
 
-// LeaveCompletion is for a job that completes its own item, but cannot store the files in out. Its worker can wait
-// for longer, and can keep the output for a later attempt.
+// LeaveCompletion writes the completion file for a job that wants to complete its own item, but cannot upload the files in its output
+// directory, out. The worker then takes over: it can wait for longer, and can keep the output for a later attempt.
 func LeaveCompletion(out string, op *boardpb.Complete, copies ...string) error {
 	text, _ := json.Marshal(completion{op.Result, op.ResultsKey, op.Cites, sizesIn(out), copies}) // it has only texts and numbers
 	return os.WriteFile(filepath.Join(out, attachfile.Completion), text, 0o644)                   // in a container, the job may be another user

@@ -12,9 +12,9 @@ import (
 	"raftboard/internal/worker/joblog"
 )
 
-// The processes of a command write their counts, such as tokens or dollars, to a file beside its directories. The
-// amounts add up there, and the worker reads from it what the board may lack. Appending puts all lines into one order
-// without a lock. The Python client shares the file.
+// The processes of a command write their counts, such as tokens or dollars, to a file beside its directories of inputs and outputs. The
+// amounts add up there, and the worker reads the file to send the board the totals that it may lack. Appending puts all lines into one
+// order without a lock. The Python client shares the file. Its lines have these forms:
 //
 //	KEY - attempt GENERATION   the worker follows this attempt
 //	KEY - ended -              it no longer does
@@ -32,7 +32,7 @@ type CountFile struct {
 	lease *boardpb.LeaseRef
 }
 
-// CountFileOf is for the command whose $RAFTBOARD_IN is in.
+// CountFileOf returns the counts of one attempt. in is the command's $RAFTBOARD_IN.
 func CountFileOf(in string, lease *boardpb.LeaseRef) CountFile {
 	return CountFile{StepDirOf(in), lease}
 }
@@ -96,6 +96,8 @@ func replayCounts(lines [][]string, generation uint64) *Counts {
 	return c
 }
 
+// noteTotal replays a line with a total. If stored is false, the job has set that total. If it is true, the board has stored it, which
+// matters only if the total has not changed since.
 func (c *Counts) noteTotal(name string, total float64, stored bool) {
 	if !stored {
 		c.Totals.Set(name, total)
@@ -105,7 +107,8 @@ func (c *Counts) noteTotal(name string, total float64, stored bool) {
 	}
 }
 
-// Unsent lists the totals that the board may lack. That includes all sums of additions, which do no harm if they are repeated.
+// Unsent lists the totals that the board may lack. A total that is made of additions (Rising) is always listed, because sending it again
+// does no harm.
 func (c *Counts) Unsent() []*boardpb.Count {
 	return slices.DeleteFunc(c.Totals.Counts(), func(total *boardpb.Count) bool { return !c.isUnsent(total) })
 }
@@ -117,7 +120,7 @@ func (c *Counts) Added() []*boardpb.Count {
 
 func (c *Counts) isUnsent(total *boardpb.Count) bool { return total.Rising || !c.stored[total.Name] }
 
-// NoteTotals records totals, or that the board has stored them.
+// NoteTotals records totals that the job has set or, if stored is true, that the board has stored them.
 func (f CountFile) NoteTotals(totals []*boardpb.Count, stored bool) error {
 	var lines []byte
 	for _, c := range totals {
@@ -141,25 +144,28 @@ func (f CountFile) NoteSkippedStep() {
 	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // only a warning depends on it
 }
 
-// NoteRefusal makes the worker send a failure of this attempt as a crash.
+// NoteRefusal records that the job has reported a count that the board does not accept. The job has then spent something that no budget
+// knows of, so the worker reports a failure of this attempt as a crash, which gets no extra tries.
 func (f CountFile) NoteRefusal() {
 	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- refused -")) // the job gets the refusal itself in any case
 }
 
-// Doubt says once for each name why a total was probably meant as an addition, and otherwise returns "".
+// Doubt returns a warning if the job sets a total where it probably meant to add an amount, and otherwise "". It warns only once for
+// each name.
 func (f CountFile) Doubt(total *boardpb.Count) string {
 	c := f.Read()
 	doubt := c.Totals.Doubt(total.Name, total.Value, c.skipped || f.dir.busy())
 	if doubt == "" || c.warned[total.Name] {
 		return ""
 	}
-	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, total.Name, "warned -")) // otherwise the warning comes again
+	// If this write fails, the warning only comes again.
+	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, total.Name, "warned -"))
 	return doubt
 }
 
 func (d StepDir) appendCounts(lines []byte) error { return appendToFile(d.path(countsFile), lines) }
 
-// appendToFile writes once, so that the lines of several processes do not mix.
+// appendToFile appends the lines in a single write, so that the lines of several processes do not mix.
 func appendToFile(path string, lines []byte) error {
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 
 const readCountsEvery = 5 * time.Second
 
-// ForwardCounts polls a command's file of counts, and hands those that the board may lack to their leases, which send
-// them until they are acknowledged. Call it before the command starts. stop reads the file for the last time.
+// ForwardCounts polls the file in which a command reports its counts, such as tokens or dollars. It hands each total that the board may
+// lack to the item's lease, which sends it until it is acknowledged. in is the command's $RAFTBOARD_IN. Call ForwardCounts before the
+// command starts. The returned stop reads the file for the last time.
 func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
 	var opening, closing []byte
 	for _, lease := range leases {
@@ -37,7 +38,9 @@ func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
 	return func() {
 		close(stopping)
 		<-stopped
-		_ = f.dir.appendCounts(closing) // it comes first, so that whoever adds after the last reading sees it
+		// The closing lines are written before the last reading. A process that adds a count after that reading then sees them, and
+		// sends the count to the board itself.
+		_ = f.dir.appendCounts(closing)
 		f.forward()
 	}
 }

@@ -16,8 +16,8 @@ func lockNewDir(dir string) (*os.File, error) { return openLock(dir, windows.OPE
 // lockDir returns platform.ErrLocked while the directory's maker lives.
 func lockDir(dir string) (*os.File, error) { return openLock(dir, windows.OPEN_EXISTING) }
 
-// openLock becomes the only writer of a file, because Windows cannot lock a directory. No sweep can come between
-// the file's creation and its lock.
+// openLock locks a directory by opening a file in it as the only writer, because Windows cannot lock a directory. One call both creates
+// and locks the file, so SweepDirs cannot find it unlocked.
 func openLock(dir string, creation uint32) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
 	name, err := windows.UTF16PtrFromString(path)
@@ -37,7 +37,8 @@ func openLock(dir string, creation uint32) (*os.File, error) {
 func removeLocked(dir string, lock *os.File) error {
 	_ = lock.Close() // an open file cannot be removed
 	err := platform.RemoveAll(dir)
-	if err != nil { // a later sweep needs the file
+	// Create the lock file again, because a later sweep skips a directory without one.
+	if err != nil {
 		lock, _ = lockNewDir(dir)
 		_ = lock.Close()
 	}

@@ -76,11 +76,12 @@ func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTB
 // Remove deletes the directories with all that is in them.
 func (d *Dirs) Remove() error { return removeLocked(d.top, d.lock) }
 
-// SweepDirs removes the directories of workers that were killed, which it knows by their free locks. On a system
-// without locks, only a worker's own guard can tell that, and it removes the directories that have its process id in
-// their names. What cannot be removed stays for the next sweep.
+// SweepDirs removes the directories of workers that were killed. It recognizes them because nobody holds their locks. On a system
+// without locks, only a worker's own guard process knows that the worker has died. That guard removes the directories that have its
+// process id in their names. What cannot be removed stays for the next sweep.
 func SweepDirs() {
-	entries, _ := os.ReadDir(os.TempDir()) // a worker needs none for items without files
+	// An error is ignored, because a worker needs no temporary directory for items without files.
+	entries, _ := os.ReadDir(os.TempDir())
 	prefix, ofNodes := dirsPrefix(), nodesPrefix()
 	for _, entry := range entries {
 		rest, ours := strings.CutPrefix(entry.Name(), prefix)

@@ -23,11 +23,12 @@ const killAfter = 10 * time.Second
 type ExitError struct {
 	Status int    // as a shell reports it: 128 + n after signal n
 	Output string // the end of what it printed, if that was captured
-	Killed bool   // by a signal; a shell that only passes on such a status was not
+	// Killed is true if a signal has killed the command itself. It is false for a shell that only passes on its child's status.
+	Killed bool
 }
 
-// Crashed tells that a signal has killed the command, or that it passes on the status of a child that has crashed or run out of memory.
-// Scripts stop their own children with other signals, such as SIGTERM and SIGPIPE.
+// Crashed tells whether a signal has killed the command, or the command passes on the status of a child that has crashed or run out of
+// memory. A child's SIGTERM or SIGPIPE does not count, because scripts stop their own children with those.
 func (e *ExitError) Crashed() bool {
 	fatal := []syscall.Signal{syscall.SIGILL, syscall.SIGABRT, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGKILL, syscall.SIGSEGV}
 	return e.Killed || slices.Contains(fatal, syscall.Signal(e.Status-128))
@@ -60,7 +61,8 @@ type StoppedError struct {
 	Output string // as in ExitError
 
 	survivors []platform.Process
-	keptOpen  bool // a process that was not found still has its output
+	// keptOpen is true if a process that could not be found still holds the command's output open.
+	keptOpen bool
 }
 
 func (e *StoppedError) Error() string { return e.Cause.Error() }
@@ -135,9 +137,10 @@ func (p *Process) Wait(ctx context.Context) error {
 	return err
 }
 
-// stop ends the tree. ended is closed when its leader has ended.
+// stop ends all processes of the command. ended is closed when the command's own process has ended.
 func (p *Process) stop(ended <-chan struct{}) {
-	p.tree.find(p.census.take()) // first, while the parents still live
+	// Find the processes before any is signalled. Once a parent has died, its children may no longer be traceable to the command.
+	p.tree.find(p.census.take())
 	p.group.Terminate()
 	p.tree.terminateOutsiders()
 	deadline := time.Now().Add(killAfter)

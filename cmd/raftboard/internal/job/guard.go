@@ -39,8 +39,9 @@ func StartGuard(env []string) (*Guard, error) {
 		return nil, err
 	}
 	cmd := exec.Command(self, GuardArg)
-	cmd.Args[0], cmd.Env = os.Args[0], append(env, markVariable+"=") // it must survive the stop of a command that runs this worker
-	cmd.SysProcAttr = platform.OwnSession()                          // it must survive a kill of our process group
+	// An empty markVariable says that the guard belongs to no command. So it survives the stop of a command that runs this worker.
+	cmd.Args[0], cmd.Env = os.Args[0], append(env, markVariable+"=")
+	cmd.SysProcAttr = platform.OwnSession() // it must survive a kill of our process group
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -82,9 +83,9 @@ func (g *Guard) Close() error {
 	return err
 }
 
-// RunGuard is the guard process. A line "N MARK" registers the command with the id N, and a line -N forgets it. The
-// kernel closes the input when the worker dies, and the commands that are still registered are killed.
-// It returns the registered loops, the newest first, for the caller to close.
+// RunGuard is the guard process. An input line "N MARK" registers the command whose process id is N, and whose processes have MARK in
+// markVariable. A line -N forgets it. The kernel closes the input when the worker dies, and RunGuard then kills the commands that are
+// still registered. It returns the registered loops, the newest first, for the caller to close.
 func RunGuard(input io.Reader) (loops []string) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
 	return guardCommands(input)
@@ -101,14 +102,16 @@ func guardCommands(input io.Reader) (loops []string) {
 			} else if id, forget := strings.CutPrefix(lines.Text(), "-"+loopPrefix); forget {
 				loops = slices.DeleteFunc(loops, func(watched string) bool { return watched == id })
 			}
-		case n > 1: // kill(2) reads 0 and -1 as far more than one command
+		// Smaller ids are never registered, because killing group 0 or 1 would hit far more than one command.
+		case n > 1:
 			trees[int(n)] = &tree{leader: int(n), mark: mark}
 		default:
 			delete(trees, int(-n))
 		}
 	}
 	var processes census
-	all := processes.take() // first, while the parents still live
+	// List the processes before any is killed. Once a parent has died, its children may no longer be traceable to the command.
+	all := processes.take()
 	for _, t := range trees {
 		t.find(all)
 		platform.KillOrphanedGroup(t.leader)

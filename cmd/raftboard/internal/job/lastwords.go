@@ -14,7 +14,8 @@ const (
 	// reasonBytes leaves room in a reason for the exit status, and for what the board puts in front
 	// when it parks the item. The board would cut the end, which matters most.
 	reasonBytes = state.MaxText - 80
-	// tailBytes is far more than a reason shows, so that a secret which reaches into the reason is still whole.
+	// tailBytes is how much of a stream's end is kept. It is far more than a reason shows, so that a secret whose end falls into the
+	// reason is still whole when Mask looks for it.
 	tailBytes = 16 << 10
 )
 
@@ -46,7 +47,7 @@ func (t *tail) add(p []byte) {
 	t.end = append(t.end, p[max(0, len(p)-tailBytes):]...)
 }
 
-// words puts the end on one line that is safe to show. Of a progress bar it keeps the last state.
+// words returns the end of the stream as one line that is safe to show. Of a progress bar it keeps the last state.
 func (t *tail) words(mask Mask) string {
 	t.add(t.bars.Flush())
 	var lines []string

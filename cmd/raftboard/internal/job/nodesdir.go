@@ -33,7 +33,8 @@ func (d *NodesDir) Make() error {
 		return nil
 	}
 	if err == nil {
-		_ = d.lock.Close()             // of a directory that somebody has removed
+		// The directory was made anew, so an old lock is on one that somebody has removed.
+		_ = d.lock.Close()
 		d.lock, _ = lockNewDir(d.path) // where there are no locks, other workers do not sweep
 	}
 	return err

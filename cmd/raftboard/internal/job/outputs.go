@@ -27,7 +27,7 @@ func HasOutputs(dir string) (bool, error) {
 	return true, nil
 }
 
-// File is anything but a directory.
+// File describes an entry below a directory of outputs that is not itself a directory.
 type File struct {
 	Name            string
 	Size, ChangedNs int64

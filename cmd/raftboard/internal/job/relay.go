@@ -15,7 +15,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// relayFlushTime is flushTime for a Relay. It is short, because later output is missing only from the log.
+// relayFlushTime is how long a Relay waits for the output of background processes after its command has ended. It is short, because
+// later output still reaches the user, and is missing only from the log.
 const relayFlushTime = 200 * time.Millisecond
 
 // Relay passes the output of a command to this process's own, unchanged, and copies it to a Log.
@@ -52,11 +53,12 @@ func (o *outlet) Write(p []byte) (int, error) {
 	return len(p), o.failed
 }
 
-// Start starts the command. Its streams go straight to their files where the Log has no writer.
+// Start starts the command. If the Log has no writer for a stream, the command writes directly to this process's stream.
 func (r *Relay) Start(guard *Guard, cmd *exec.Cmd) (process *Process, err error) {
 	r.pipes, r.givenUp = map[*outlet]*pipe{}, make(chan struct{})
 	cmd.Stderr, err = r.open(os.Stderr, r.Log.Stderr, &r.stderr)
-	if cmd.Stdout = cmd.Stderr; err == nil && !platform.SameStream(os.Stdout, os.Stderr) { // after 2>&1, two pipes would mix up the order
+	// If this process's two streams are the same, as after 2>&1, the command gets one pipe for both. Two would mix up the order.
+	if cmd.Stdout = cmd.Stderr; err == nil && !platform.SameStream(os.Stdout, os.Stderr) {
 		cmd.Stdout, err = r.open(os.Stdout, r.Log.Stdout, &r.stdout)
 	}
 	if err == nil {
@@ -77,7 +79,8 @@ func (r *Relay) open(own *os.File, log io.Writer, end *tail) (*os.File, error) {
 	if log == nil {
 		return own, nil
 	}
-	if term.IsTerminal(int(own.Fd())) { // behind a pipe, the command would drop its colors and hold back its lines
+	// A terminal is passed on directly, and so is not logged. Behind a pipe, the command would drop its colors and buffer its lines.
+	if term.IsTerminal(int(own.Fd())) {
 		_, err := io.WriteString(log, "raftboard: output to a terminal is not logged; to log it, add "+hint.Local.Choose("2>&1 | cat", "> run.log 2>&1")+" to raftboard run\n")
 		return own, err
 	}

@@ -23,7 +23,8 @@ var ErrNotStarted = errors.New("the command did not start")
 // filter such as `exec > >(tee log)` needs a moment; a daemon would keep it open for ever.
 const flushTime = 2 * time.Second
 
-// shortCommand is how long a command's output is read without goroutines. Its log and its stop can be this late.
+// shortCommand is how long execute reads a command's output itself, before it starts goroutines for that. Short commands then need none.
+// In return, logging the output or stopping the command can be delayed by this long.
 const shortCommand = 20 * time.Millisecond
 
 // Runner runs one command for many items. It is safe for concurrent use.
@@ -32,7 +33,8 @@ type Runner struct {
 	Dir   string // "": the worker's own
 	Text  bool   // the output is text even if it looks like JSON
 	Guard *Guard
-	Steps StepDir // where a wait may ask to end the command; "": it cannot
+	// Steps is the directory through which "step --wait-for" or "--sleep" asks to end the command. If it is "", they cannot.
+	Steps StepDir
 
 	RequireFinish bool   // the command completes its item itself, so its output is only logged
 	Prompt        bool   // the input is text that is passed on as it is, and not an item's value
@@ -40,7 +42,8 @@ type Runner struct {
 
 	KeepFailed bool // the worker stores the outputs of a command that fails
 
-	ChangedLineEnds func() // if set, it hears that a result of several lines got the line ends of Linux
+	// ChangedLineEnds, if set, is called when the CRLF line ends within a result were changed to LF.
+	ChangedLineEnds func()
 
 	// Ended, if set, hears how the command has ended, while its background processes still run.
 	Ended func(ctx context.Context, ending error)
@@ -107,8 +110,8 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	return resultOf(text, r.Text)
 }
 
-// RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it
-// has printed count however it ends. The error is the fate of the keys without an answer, and is nil if there are none.
+// RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it has printed count, no
+// matter how it ends. The error applies to the keys that got no answer, and is nil if there are none.
 func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log Log) (map[string]Answer, error) {
 	stdout, stderr := newAnswers(keys, log), newStream(log.Show, log.Stderr)
 	err := r.execute(ctx, lines, env, stdout, stderr)

@@ -27,7 +27,7 @@ const (
 	stepsStopped = "steps-stopped"  // exists once the command has failed
 )
 
-// StepDirOf returns the directory of the command whose $RAFTBOARD_IN is in.
+// StepDirOf returns the StepDir of a command, given its $RAFTBOARD_IN. It returns NoDir unless a worker has made that directory.
 func StepDirOf(in string) StepDir {
 	if !madeByWorker(in) {
 		return NoDir
@@ -59,7 +59,8 @@ func (d StepDir) Finish(ctx context.Context, ending error, warn func(string)) {
 
 // stop keeps new steps from starting, and waits for the running ones. It returns false if they outlast steps.Grace.
 func (d StepDir) stop(ctx context.Context) bool {
-	_ = os.WriteFile(d.path(stepsStopped), nil, 0o644) // without it, the wait is still bounded
+	// If this write fails, new steps may still start, but the wait below has a deadline anyway.
+	_ = os.WriteFile(d.path(stepsStopped), nil, 0o644)
 	for deadline := time.Now().Add(steps.Grace); time.Now().Before(deadline); {
 		if !d.busy() || concurrent.Sleep(ctx, 20*time.Millisecond) != nil {
 			return true
@@ -70,7 +71,8 @@ func (d StepDir) stop(ctx context.Context) bool {
 
 // busy tells whether any step is under way.
 func (d StepDir) busy() bool {
-	calls, _ := os.ReadDir(d.path(runningSteps)) // only a step makes it
+	// The directory is missing until the first step runs.
+	calls, _ := os.ReadDir(d.path(runningSteps))
 	return slices.ContainsFunc(calls, func(call fs.DirEntry) bool { return d.runs(call.Name()) })
 }
 

@@ -47,7 +47,8 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 	if err != nil {
 		return nil, steps.First, err
 	}
-	for errors.Is(platform.Lock(marker), platform.ErrLocked) { // the worker is looking at it
+	// The worker or another step locks the file for a moment to test whether the call runs.
+	for errors.Is(platform.Lock(marker), platform.ErrLocked) {
 		time.Sleep(time.Millisecond)
 	}
 	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, eventFile: l.dir.eventFileOf(l.lease, name)}
@@ -112,12 +113,14 @@ func (c *stepCall) Shared() bool {
 	return err != nil || name.Shared()
 }
 
+// End records how the call has ended. returned is false if it has failed.
 func (c *stepCall) End(returned bool) {
 	event := callFailed
 	if returned {
 		event = callReturned
 	}
-	_ = appendToFile(c.eventFile, fmt.Appendln(nil, event, c.id)) // if that fails, so does the next call of the name
+	// An error is ignored here, because the next call with this name writes to the same file and reports it.
+	_ = appendToFile(c.eventFile, fmt.Appendln(nil, event, c.id))
 }
 
 func (c *stepCall) Close() {

@@ -31,7 +31,8 @@ func (d StepDir) KeepPending(lease *boardpb.LeaseRef, step *boardpb.StepValue) (
 // Pending returns the results that the steps of an attempt have left unstored. It leaves out steps that ran side by
 // side under one name, which must not be stored.
 func (d StepDir) Pending(lease *boardpb.LeaseRef) (left []*boardpb.StoreSteps) {
-	files, _ := os.ReadDir(d.path(pendingSteps)) // only a step makes it
+	// The directory is missing until the first step runs.
+	files, _ := os.ReadDir(d.path(pendingSteps))
 	for _, file := range files {
 		op := &boardpb.StoreSteps{}
 		data, err := os.ReadFile(d.path(pendingSteps, file.Name()))

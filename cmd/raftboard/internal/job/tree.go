@@ -33,9 +33,11 @@ func (t *tree) find(all []markedProcess) {
 	for _, p := range all {
 		began, wasMember := known[p.ID]
 		switch {
+		// The process belongs to another command.
 		case p.marked && p.mark != t.mark:
 		case p.marked, p.Session == t.leader, wasMember && began == p.Began:
 			next = append(next, p.Process)
+		// The process is a member only if its parent or its session's leader turns out to be one.
 		default:
 			below[p.Parent] = append(below[p.Parent], p.Process)
 			below[p.Session] = append(below[p.Session], p.Process)
@@ -57,8 +59,8 @@ func (t *tree) ended(c *census) bool {
 	return len(t.members) == 0
 }
 
-// terminateOutsiders sends SIGTERM to the members that the process group's signal misses. It spares the others, because
-// many programs take a second SIGTERM as an order to stop at once.
+// terminateOutsiders sends SIGTERM to the members that are outside the command's process group. The others have got the group's signal
+// already, and many programs take a second SIGTERM as an order to stop at once.
 func (t *tree) terminateOutsiders() {
 	for _, p := range t.members {
 		if p.Group != t.leader {
@@ -69,7 +71,8 @@ func (t *tree) terminateOutsiders() {
 
 func send(to platform.Process, s syscall.Signal) {
 	if handle, err := os.FindProcess(to.ID); err == nil {
-		if to.Runs() { // the id may have gone to another process since the census
+		// The id may have been given to another process since the processes were listed.
+		if to.Runs() {
 			_ = handle.Signal(s) // the next census shows whom it did not reach
 		}
 		_ = handle.Release()
@@ -79,8 +82,8 @@ func send(to platform.Process, s syscall.Signal) {
 // dyingTime is how long a process may outlast SIGKILL before it counts as a survivor.
 const dyingTime = 5 * time.Second
 
-// killTrees kills until it finds nothing, because a process can fork between a census and its signal. The members
-// that remain belong to another user, or hang in the kernel.
+// killTrees kills the members of the trees again and again until it finds none, because a process can fork between the listing and the
+// signal. The members that remain belong to another user, or hang in the kernel.
 func killTrees(c *census, trees ...*tree) {
 	await(time.Now().Add(dyingTime), func() bool {
 		all, none := c.take(), true
@@ -95,7 +98,7 @@ func killTrees(c *census, trees ...*tree) {
 	})
 }
 
-// await polls, because only a parent is told of a process's end.
+// await polls until done returns true or the deadline passes. Polling is needed because only a parent is told of a process's end.
 func await(deadline time.Time, done func() bool) {
 	for pause := time.Millisecond; !done() && time.Now().Before(deadline); pause = min(2*pause, 100*time.Millisecond) {
 		time.Sleep(pause)
@@ -115,7 +118,7 @@ type census struct {
 	all   []markedProcess
 }
 
-// take returns a list that was begun after the call.
+// take returns a list of processes that is no older than this call. It reuses one that another goroutine began to make meanwhile.
 func (c *census) take() []markedProcess {
 	asked := time.Now()
 	c.mu.Lock()

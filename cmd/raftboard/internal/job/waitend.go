@@ -13,9 +13,9 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// endedFile lets a wait (step --wait-for or --sleep) end its whole job. A shell would go on after a command that fails.
-// So a wait that has no results does not exit: it adds a line to this file, and blocks until the worker has killed the
-// job.
+// endedFile is the file through which a wait (the command "step --wait-for" or "--sleep") ends its whole job. Exiting with an error
+// would not do, because a shell script goes on after a command that fails. So a wait whose results are not there does not exit: it adds
+// a line to this file, and blocks until the worker has killed the job.
 const endedFile = "ended-by-wait"
 
 // Verdict says what becomes of an item whose job a wait has ended.
@@ -75,7 +75,8 @@ func (d StepDir) Await(ctx context.Context, p *Process, await func(context.Conte
 	if _, stopped := errors.AsType[*StoppedError](ending); stopped {
 		return ending
 	}
-	if all := d.endings(); len(all) > 0 { // a wait in the background was just ahead of the command's end
+	// A wait that ran in the background asked to end the job just before the command ended by itself.
+	if all := d.endings(); len(all) > 0 {
 		p.kill()
 		return all[0]
 	}
@@ -99,7 +100,8 @@ const cleanUpTime = 2 * time.Second
 // cannot go on to its next line. So this gives only the other processes time to end, and then kills them all.
 func (p *Process) stopAtWait(dir StepDir) {
 	p.tree.find(p.census.take())
-	if len(p.tree.members) > 0 { // Windows lists none, and its shells would answer Ctrl-Break with a prompt
+	// On Windows no members are found, so no signal is sent. That is intended: its shells would answer Ctrl-Break with a prompt.
+	if len(p.tree.members) > 0 {
 		p.group.Terminate()
 		p.tree.terminateOutsiders()
 	}

@@ -27,10 +27,12 @@ import (
 // Each process locks a file of its own before it looks for the files of the other kind. So of any call and wait, at
 // least one sees the other, and a killed process holds up nobody.
 const (
-	gate         = "gate"          // has those files, whose names begin with their kind
-	waitTurn     = "wait-turn"     // is locked by the wait that talks to the board
-	failedPosts  = "posts-failed"  // has a file for each post that has failed, until the same post succeeds
-	refusedChild = "child-refused" // says why the board has refused a child that it would refuse in every attempt
+	gate = "gate" // has those files, whose names begin with their kind
+	// waitTurn is a file that a wait locks while it talks to the board, so that only one does at a time.
+	waitTurn    = "wait-turn"
+	failedPosts = "posts-failed" // has a file for each post that has failed, until the same post succeeds
+	// refusedChild is a file that says why the board has refused to post a child item, if it would refuse that in every attempt.
+	refusedChild = "child-refused"
 
 	kindCall, kindWait, kindSleep = "call-", "wait-", "wait-sleep-"
 
@@ -43,6 +45,7 @@ func OwnStepDir() StepDir { return StepDirOf(os.Getenv("RAFTBOARD_IN")) }
 // InStep tells whether this process belongs to the command of a step.
 func InStep() bool { return os.Getenv(posts.StepVariable) != "" }
 
+// announce creates and locks this process's file in the gate. The file stays until withdraw is called.
 func (d StepDir) announce(kind string) (withdraw func(), _ error) {
 	_ = os.Mkdir(d.path(gate), 0o755) // it may exist, and any other error comes again
 	file, err := os.CreateTemp(d.path(gate), kind)
@@ -60,7 +63,8 @@ func (d StepDir) announce(kind string) (withdraw func(), _ error) {
 
 // announced counts the living processes of a kind.
 func (d StepDir) announced(kind string) int {
-	files, _ := os.ReadDir(d.path(gate)) // only announce makes it
+	// The directory is missing until the first call of announce.
+	files, _ := os.ReadDir(d.path(gate))
 	return len(slices.DeleteFunc(files, func(f fs.DirEntry) bool {
 		return !strings.HasPrefix(f.Name(), kind) || !isLocked(d.path(gate, f.Name()))
 	}))
@@ -86,7 +90,8 @@ func (d StepDir) PassGate(ctx context.Context) (leave func(), err error) {
 	}
 	for {
 		leave, unwritable := d.announce(kindCall)
-		if unwritable != nil || !d.Waits() { // a wait warns that it cannot write there
+		// If the file cannot be written, the call goes ahead without it. A wait meets the same error, and warns of it.
+		if unwritable != nil || !d.Waits() {
 			return leave, nil
 		}
 		leave()
@@ -101,7 +106,8 @@ func (d StepDir) AwaitCalls(ctx context.Context) error {
 	return pollUntil(ctx, func() bool { return d.announced(kindCall) == 0 })
 }
 
-// CloseGate is for a wait. It returns once no step, post or other wait is under way, and none begins until open is called.
+// CloseGate is called by a wait. It returns once no step, post or other wait is under way, and none begins until open is called. sleeps
+// is true for --sleep. It fails if the attempt has used the wait's name before, or if a sleep overlaps another wait.
 func (d StepDir) CloseGate(ctx context.Context, lease *boardpb.LeaseRef, name string, sleeps bool) (open func(), err error) {
 	kind := kindWait
 	if sleeps {
@@ -139,8 +145,9 @@ func fileNameFor(words ...string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(words, "\x00"))))
 }
 
-// NotePost records why the post with these arguments has failed, or with "" that it has succeeded. A shell ignores a failure
-// in --wait-for "$(raftboard post …)" even under set -e, and the wait would then be over without that item.
+// NotePost records why the post with these arguments has failed. An empty failure says that it has succeeded. A wait needs this record,
+// because a shell ignores a failure in --wait-for "$(raftboard post …)" even under set -e. The wait would then end without having waited
+// for that item.
 func (d StepDir) NotePost(args []string, failure string) error {
 	if d == NoDir {
 		return nil
@@ -173,8 +180,9 @@ type RefusedChild struct {
 // NoteRefusedChild records such a post.
 func (d StepDir) NoteRefusedChild(refused RefusedChild) {
 	if d != NoDir {
-		text, _ := json.Marshal(refused)                    // it has only a text and a number
-		_ = os.WriteFile(d.path(refusedChild), text, 0o644) // without it, the item is parked after its last attempt
+		text, _ := json.Marshal(refused) // it has only a text and a number
+		// If this write fails, the item only uses up its remaining attempts before it is parked.
+		_ = os.WriteFile(d.path(refusedChild), text, 0o644)
 	}
 }
 

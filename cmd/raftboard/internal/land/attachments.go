@@ -17,7 +17,7 @@ import (
 // Until the work lands, they are part of the offer: a result that the board stores without completing the item. If the
 // board cannot take the files, they stay on this machine as kept output, and a later attempt stores them.
 
-// hashOfFiles identifies a list of attachments in a note. It is "" for no files.
+// hashOfFiles identifies a list of attachments, for the note that an attempt stores on the board. It is "" for no files.
 func hashOfFiles(files []*boardpb.Attachment) string {
 	if len(files) == 0 {
 		return ""
@@ -29,7 +29,8 @@ func hashOfFiles(files []*boardpb.Attachment) string {
 	return shortHash(parts...)
 }
 
-// inheritFiles takes the attachments of the earlier work from the item's review, and returns what an agent must know of them.
+// inheritFiles takes over the attachments of an earlier attempt from review, the board's record of the item's pending work. It returns a
+// sentence about them for the agent's prompt.
 func (a *attempt) inheritFiles(ctx context.Context, review *boardpb.ItemReview) (rule string) {
 	if a.note.From == nil || a.note.From.Attached == "" {
 		return ""
@@ -63,6 +64,7 @@ func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committe
 	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Ignored: a.note.Ignored}, committed,
 		&boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.inherited}}))
 	a.done.Attachments = withInherited(own, a.inherited)
+	// If inherited files were added, the offer on the board lacks them and must be made again.
 	a.offered = a.offered && len(a.done.Attachments) == len(own)
 	return err
 }
@@ -81,7 +83,8 @@ func withInherited(own, inherited []*boardpb.Attachment) []*boardpb.Attachment {
 func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	var work unstoredWork
 	done, found, err := a.Kept(ctx)
-	if errors.Is(err, kept.ErrNeedsJob) { // the finished work may be in Git alone
+	// The kept output alone cannot complete the item. But the note may still name finished work in Git, so the attempt goes on.
+	if errors.Is(err, kept.ErrNeedsJob) {
 		return nil, nil
 	}
 	if !found || err != nil {
@@ -102,7 +105,7 @@ func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	return &work, nil
 }
 
-// takeOverKept is takeOver for the work that keptWork has returned.
+// takeOverKept prepares to land the work that keptWork has returned, without running the command again.
 func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 	if a.note.From = nil; work.Commit != "" {
 		a.note.From = &work.Work
@@ -112,8 +115,8 @@ func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 	return err
 }
 
-// passOnFiles offers the attachments again when an attempt ends without landing, because beginning its review has
-// cleared the earlier offer. If that fails, the next attempt warns that the files are lost.
+// passOnFiles offers the attachments again when an attempt ends without landing, because the attempt cleared the earlier offer when it
+// began. If offering them fails, the next attempt warns that the files are lost.
 func (a *attempt) passOnFiles(ctx context.Context) {
 	files, next := a.inherited, a.note.Next
 	if next != nil {

@@ -64,30 +64,34 @@ type attempt struct {
 	inDoubt bool // a completion got no answer
 
 	commandFailed   bool
-	commandsMessage bool            // the commit's subject is the command's, not the worker's
-	uncommitted     bool            // the finished work is handed over without a commit that could land
-	secured         bool            // any worker could land the work
-	pushed          string          // the last commit that the pre-push hook has passed
-	passingRefs     map[string]bool // temporary refs on the remote, to be deleted once the work has landed
-	candidate       candidate
-	lock, turn      *client.Lock // the place in the landing line (train.go), and the lock on the work's files (turns.go)
-	lostRaces       int          // conflicts with faster items, which used no attempt
-	takesTurn       bool         // the next attempt must lock the work's files first
+	commandsMessage bool // the commit's subject is the command's, not the worker's
+	uncommitted     bool // the finished work is handed over without a commit that could land
+	// secured is true once the board has the result and the remote has the commit, so that any worker could land the work.
+	secured     bool
+	pushed      string          // the last commit that the pre-push hook has passed
+	passingRefs map[string]bool // temporary refs on the remote, to be deleted once the work has landed
+	candidate   candidate
+	lock, turn  *client.Lock // the place in the landing line (train.go), and the lock on the work's files (turns.go)
+	lostRaces   int          // conflicts with faster items, which used no attempt
+	takesTurn   bool         // the next attempt must lock the work's files first
 
 	hasPrerequisites bool
-	landingStart     string // tip.Start when the prerequisites were checked
+	// landingStart is the tip's Start at the time when the prerequisites were checked. It changes when a person resumes landing.
+	landingStart string
 
 	inherited    []*boardpb.Attachment // the attachments of the earlier work
 	clearedOffer bool                  // this attempt began a new review, which removed the earlier offer
 }
 
-// Attempt runs a task in a work tree of its own. It returns nil once it has completed the item. Otherwise it has saved
-// the work, and the error is that of a work function.
+// Attempt runs a task in a work tree of its own. It returns nil once it has completed the item. Otherwise it has saved the work, and the
+// error tells the worker whether to fail, postpone or park the item, as the error of any job does.
 func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	task.Env = b.clone.environment(task.Env)
 	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}, passingRefs: map[string]bool{}}
 	err := a.work(ctx)
-	if !a.commandFailed { // extra tries are meant for a provider's outage, and would only pay for the same work again
+	// The failure is not the command's own, so it is marked as a failed check, which gets no extra tries. Those are meant for a
+	// provider's outage, and here they would only pay for the same work again.
+	if !a.commandFailed {
 		err = failkind.Check(err)
 	}
 	if a.tree == nil {
@@ -106,7 +110,8 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 			return err
 		}
 	}
-	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 { // left there, they would slow down every fetch
+	// The ref with the saved work must stay. A sweep removes the other temporary refs, which would slow down every fetch.
+	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 {
 		concurrent.Notify(b.sweepNow)
 	}
 	b.warn(ctx, a.tree.remove())
@@ -129,6 +134,7 @@ func (a *attempt) work(ctx context.Context) error {
 	}
 	from := a.note.From
 	needsCommand := unstored == nil && (from == nil || from.FinishedFor == "")
+	// The board granted this lease only for finishing stored work, so the command must not run. The item goes back.
 	if needsCommand && a.Lease.FinishOnly() {
 		if from != nil {
 			a.note.Commit, a.note.Ref = from.Commit, from.Ref
@@ -152,7 +158,8 @@ func (a *attempt) work(ctx context.Context) error {
 		return err
 	}
 	planted.Point("land.committed")
-	if err = a.land(ctx); err != nil && errors.Is(context.Cause(ctx), client.ErrAborted) { // the command need not run again
+	// The worker was aborted during the landing. The finished work is handed over, so that the command need not run again.
+	if err = a.land(ctx); err != nil && errors.Is(context.Cause(ctx), client.ErrAborted) {
 		parting, cancel := a.partingContext(ctx)
 		defer cancel()
 		_ = a.handOver(parting, nil) // the item goes back without a delay
@@ -160,7 +167,7 @@ func (a *attempt) work(ctx context.Context) error {
 	return err
 }
 
-// findStart waits for the item's turn, and returns the view from which its work starts.
+// findStart waits for the item's turn at its files (turns.go), and returns the state of the branch from which the work starts.
 func (a *attempt) findStart(ctx context.Context, item *boardpb.Lease) (v view, err error) {
 	if from := a.note.From; from != nil {
 		a.lostRaces, a.takesTurn, a.note.Stage = from.LostRaces, from.TakesTurn, landnote.Working
@@ -180,10 +187,12 @@ func (a *attempt) findStart(ctx context.Context, item *boardpb.Lease) (v view, e
 	return v, err
 }
 
-// runCommand ends with the work committed and the result at hand, with its files stored.
+// runCommand prepares the work tree and runs the command. After a success, the work is committed, a.done has the result, and the
+// result's files are uploaded.
 func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) error {
 	conflicts, err := a.prepare(ctx)
-	isFirstTry := ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil // a mistake in the flags is then more likely than bad luck
+	// If this worker has never prepared a tree and there is no earlier work, a mistake in the flags is more likely than bad luck.
+	isFirstTry := ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil
 	if err != nil && isFirstTry || errors.Is(err, errSameName) {
 		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
@@ -211,6 +220,7 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	done, ended := a.Run(limited, place)
 	stop()
 	cancel()
+	// An UnfinishedError means that the command exited with 0. It may have offered its result itself, which is looked up below.
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
 		a.commandFailed = true
 		return ended
@@ -226,7 +236,8 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 		a.cites, done.Cites = done.Cites, nil
 		a.done = done
 	}
-	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) { // upload now, because in the landing line it would hold up other items
+	// The files are uploaded if the work lands or is kept. Doing that later, in the landing line, would hold up other items.
+	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) {
 		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), err == nil), err)
 	}
 	return err
@@ -266,10 +277,11 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	return conflicts, t.noteShared(ctx)
 }
 
-// accept takes an offer as this attempt's result.
+// accept takes an offer as this attempt's result. me is this worker's name.
 func (a *attempt) accept(offer *boardpb.Offer, me string) {
 	a.done, a.cites, a.offered = client.Done{Result: offer.Result, Attachments: offer.Attachments}, offer.Cites, true
-	if offer.Worker == me { // only its owner may write that key
+	// The results key is dropped if another worker made the offer, because only that worker may write the key.
+	if offer.Worker == me {
 		a.done.ResultsKey = offer.ResultsKey
 	}
 }
@@ -281,7 +293,8 @@ func (a *attempt) beginReview(ctx context.Context) error {
 	})
 }
 
-// stepReview also stores the note. It leaves out the fields of feature level 5 if the cluster is below that.
+// stepReview sends the board a step of the item's review, such as its beginning, together with the note. addLevel5 sets the fields that
+// need feature level 5. If the cluster refuses those, the step is sent again without them.
 func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLevel5 func(*boardpb.Review)) error {
 	send := func(op *boardpb.TxnOp) error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op})) }
 	op := a.id.review(step, a.note)
@@ -296,7 +309,7 @@ func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLe
 	})
 }
 
-// readOwnItem fails if the lease has ended, perhaps by the command's own doing.
+// readOwnItem reads the attempt's item from the board. It fails if the lease has ended, which the command itself may have caused.
 func (a *attempt) readOwnItem(ctx context.Context) (item *wirepb.ReviewAnswer, err error) {
 	err = a.retryOnBoard(ctx, func() (err error) {
 		item, _, err = a.Board.Review(ctx, &wirepb.ReviewQuery{Key: a.id.Key, WithResult: true}, client.ReadOptions{})
@@ -334,7 +347,8 @@ func (a *attempt) reportStage(ctx context.Context, stage string, problem error) 
 
 // waitThrough pauses after the n-th failure that is not the item's fault, and tells whether to try again.
 func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
-	if a.reportStage(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil { // the trouble may be only this machine's
+	// After repeated failures, give up the lock on the work's files. The trouble may be only this machine's, and must not block others.
+	if a.reportStage(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil {
 		a.turn = nil
 	}
 	return a.wait(ctx, n)
@@ -402,7 +416,8 @@ func (a *attempt) shell(ctx context.Context, name, line string) error {
 	ctx, cancel := a.limited(ctx)
 	defer cancel()
 	place, log := a.place(), a.Log
-	log.Stdout = log.Stderr // the board drops the standard output of an attempt once that is its result
+	// Both streams are logged as standard error, because the board drops an attempt's standard output once that is its result.
+	log.Stdout = log.Stderr
 	_, err := (&job.Runner{Argv: program.Shell(line), Dir: place.Dir, Guard: a.Guard, RequireFinish: true}).Run(ctx, nil, place.Env, log)
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](err); exitedWell {
 		return nil

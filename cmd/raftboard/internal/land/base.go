@@ -58,21 +58,26 @@ func (b *Branch) newestHead(ctx context.Context) (string, error) {
 	return v.head, err
 }
 
-// restoreBranches detaches HEAD, and takes the command's commits off the clone's branches. All trees share those, so the
-// commits would land with the next command that goes there. Without a remote, they could even be on the branch itself.
+// restoreBranches detaches HEAD, and takes the command's commits off the clone's branches. All work trees share those branches, so the
+// commits would land with the next command that checks one out. Without a remote, the commits could even be on the branch that the work
+// is to land on.
 func (t *tree) restoreBranches(q *inquiry) {
 	moves, last := q.movesOf("HEAD"), 0
 	for i, move := range moves { // the newest first
 		if !strings.HasPrefix(move.how, "checkout: ") {
 			continue
 		}
+		// name is what the command checked out, and ended is the commit at which it left that branch, or at which it finished.
 		name, ended := move.how[strings.LastIndex(move.how, " ")+1:], moves[last].to
-		if last = i + 1; !q.contains(moves[0].to, ended) && name != t.Branch { // leave the branch alone, because it is the only place that has these commits
+		// If HEAD lacks these commits, the branch is the only place that has them, so it stays as it is. The branch that the work lands
+		// on is restored in any case.
+		if last = i + 1; !q.contains(moves[0].to, ended) && name != t.Branch {
 			continue
 		}
 		q.run("update-ref", "--no-deref", "HEAD", moves[0].to)
 		switch ref := "refs/heads/" + name; {
 		case q.run("for-each-ref", "--format=%(refname) %(objectname)", ref) != ref+" "+ended: // it is no branch, or somebody else has moved it since
+		// The command has created the branch, so it is deleted.
 		case q.contains(t.Start, move.to) && t.Branches[name] == "":
 			q.run("update-ref", "-d", ref, ended)
 		default:
@@ -118,7 +123,8 @@ func (t *tree) leftBehind(q *inquiry) map[string]string {
 			found[move.to] = "has committed its work and then left that branch"
 		}
 	}
-	if !exists(t.own("ORIG_HEAD")) { // "git stash" writes it, so any new entry is from another tree
+	// "git stash" writes ORIG_HEAD, which noteShared has removed. If it is still missing, any new stash entry is from another tree.
+	if !exists(t.own("ORIG_HEAD")) {
 		return found
 	}
 	for _, entry := range q.movesOf("refs/stash") {
@@ -167,7 +173,8 @@ func (t *tree) baseOfWork(q *inquiry, newest string) string {
 		return common
 	}
 	moves := slices.DeleteFunc(q.movesOf("HEAD"), func(move refMove) bool { return onStart(move.to) })
-	broughtFiles := func(move refMove) bool { // the reflog does not say whether a reset was hard
+	// Every move but a commit may have changed the files. That includes each reset, because the reflog does not say whether it was hard.
+	broughtFiles := func(move refMove) bool {
 		return !strings.HasPrefix(move.how, "commit") || strings.HasPrefix(move.how, "commit (initial)")
 	}
 	if len(moves) == 0 || slices.ContainsFunc(moves, broughtFiles) {

@@ -49,11 +49,11 @@ func is[E error](err error) bool {
 	return found
 }
 
-// askAfter is how often an item is postponed for a failing tip before a person is asked.
+// askAfter is how often an item is postponed because the check fails even without its work, before a person is asked.
 const askAfter = 3
 
-// blameCheck fails the attempt if the check passes without its work. Otherwise the branch itself is broken. The item is
-// then postponed rather than held, because the worker's next item may be the one that mends the branch.
+// blameCheck runs the check again without the item's work. If it passes then, the attempt fails. Otherwise the branch itself is broken.
+// The item is then postponed rather than held, because the worker's next item may be the one that mends the branch.
 func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
 	err := a.tree.clean(ctx, failed.base)
 	if err == nil {
@@ -79,7 +79,8 @@ func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
 	return landsLater{problem}
 }
 
-// withIgnored names the files that a check may have missed. It shortens the check's output, so that both fit into a reason.
+// withIgnored adds to a check's failure the new files that Git ignores, because the check ran without them. It shortens the check's
+// output, so that both fit into the reason that the board stores.
 func withIgnored(failure error, ignored []string) error {
 	if len(ignored) == 0 {
 		return failure
@@ -92,7 +93,7 @@ func withIgnored(failure error, ignored []string) error {
 	return errors.New(text + remark)
 }
 
-// askForHelp puts the note's problem to a person.
+// askForHelp asks a person to solve the problem in the attempt's note. Problems with the same id lead to only one question.
 func (a *attempt) askForHelp(ctx context.Context, id string) {
 	a.warn(ctx, a.ask(ctx, id, a.id.Key+" cannot land, because "+a.note.Problem))
 }
@@ -153,10 +154,13 @@ func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 		return errors.Join(failed.error, q.err)
 	}
 	err := try(failed.commit)
+	// The empty commit was accepted. Status 1 or a timeout now means that this commit is refused. Anything else is returned as it is.
 	if statusOf(err) != 1 && !errors.Is(err, client.ErrTimeLimit) {
 		return err
 	}
 	forMessage := !a.commandsMessage && statusOf(tryEmpty(message)) == 1
+	// If the empty commit now fails too, the refusals came from an outage. Otherwise either the worker's message or the work is the
+	// cause.
 	switch {
 	case tryEmpty(trialMessage) != nil:
 		return err

@@ -83,7 +83,7 @@ func (id attemptID) review(step boardpb.ReviewStep, note landnote.Note) *boardpb
 	return &boardpb.TxnOp{Op: &boardpb.TxnOp_Review{Review: &boardpb.Review{Key: id.Key, Generation: id.Generation, Step: step, Note: asJSON(note)}}}
 }
 
-// storeNote also works after the attempt has ended.
+// storeNote stores an attempt's note on the board. It also works after the attempt has ended.
 func (b *Branch) storeNote(ctx context.Context, id attemptID, note landnote.Note) error {
 	op := id.review(boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED, note).GetReview()
 	return accepted(b.Board.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}}))
@@ -113,7 +113,9 @@ func accepted(res *boardpb.Result, err error) error {
 
 // isFinal tells that the board has refused something, and that waiting will not help.
 func isFinal(err error) bool {
-	if errors.Is(err, client.ErrLimitAttachments) { // this limit may pass, but waiting for it would hold up the items without files
+	// The limit on attachments may clear in time. It counts as final all the same, because waiting would hold up the items without
+	// files.
+	if errors.Is(err, client.ErrLimitAttachments) {
 		return true
 	}
 	refused, is := errors.AsType[*client.Error](err)
@@ -129,8 +131,9 @@ func asJSON(v any) []byte {
 type StoppedError struct {
 	Branch, Cause, NextStep string
 
-	id      string // the same for all workers that meet this stop
-	mayPass bool   // the remote refuses, which may be for a moment
+	id string // the same for all workers that meet this stop
+	// mayPass is true if the stop may end by itself, because the remote may refuse a push only for a moment.
+	mayPass bool
 }
 
 func (e *StoppedError) Error() string {

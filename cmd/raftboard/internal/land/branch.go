@@ -41,7 +41,8 @@ type Options struct {
 	Aborted           <-chan struct{}
 }
 
-// Branch is one process's access to a branch and its tip. It is safe for concurrent use.
+// Branch is one process's access to a branch and its tip, which is the commit that the board says the branch must contain. It is safe
+// for concurrent use.
 type Branch struct {
 	Options
 	clone *clone
@@ -77,7 +78,8 @@ func Open(ctx context.Context, opts Options) (*Branch, error) {
 	if b.trees, err = treesDirectory(); err != nil {
 		return nil, exitcode.Usagef("set RAFTBOARD_TREES to a directory that you may write to", "there is no place for work trees: %v", err)
 	}
-	// The directory gets its name once it is locked, or another worker could take it for a dead one's.
+	// The directory is made under a hidden name, and renamed once it is locked. Otherwise another worker could see it unlocked, and
+	// remove it as a dead worker's.
 	hidden := filepath.Join(filepath.Dir(b.home), "."+filepath.Base(b.home))
 	if err = os.MkdirAll(hidden, 0o777); err == nil {
 		b.alive, err = lockHome(hidden)
@@ -88,7 +90,8 @@ func Open(ctx context.Context, opts Options) (*Branch, error) {
 	return b, err
 }
 
-// treesDirectory is outside the checkout, where tools would find the user's files above them, and outside .git, which agents may not edit.
+// treesDirectory returns the directory for work trees. It is outside the user's checkout, because tools in a tree would otherwise find
+// the user's files in the directories above. It is also outside .git, which agents may not edit.
 func treesDirectory() (string, error) {
 	dir := os.Getenv("RAFTBOARD_TREES")
 	if dir == "" {
@@ -186,7 +189,8 @@ func (b *Branch) Watch(ctx context.Context) {
 		if err != nil { // the worker warns of an outage
 			continue
 		}
-		if t.Commit == before && t.Commit != b.onBranch.Load() { // its own worker has had time to push it
+		// The tip is the same as at the last look, so the worker that set it has had time to push it.
+		if t.Commit == before && t.Commit != b.onBranch.Load() {
 			if _, err = b.catchUp(ctx); err != nil {
 				b.warn(ctx, err)
 				_ = concurrent.Sleep(ctx, longestPause-watchEvery)
@@ -206,7 +210,7 @@ func (b *Branch) Watch(ctx context.Context) {
 	}
 }
 
-// Finish brings the branch to the tip and sweeps up. Until the worker drains, it waits for a remote that is down.
+// Finish brings the branch to the tip and sweeps up. If the remote is down, it keeps trying until the worker is told to stop.
 func (b *Branch) Finish(ctx context.Context) error {
 	for n := 0; ; n++ {
 		_, err := b.catchUp(ctx)

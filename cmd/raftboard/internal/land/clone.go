@@ -75,7 +75,7 @@ func (c *clone) isBranchName(ctx context.Context, branch string) bool {
 // maxBranchBytes leaves room for a prefix in the names of the branch's pointers on the board.
 const maxBranchBytes = 200
 
-// environment keeps Git in a work tree from prompting, and from reaching into the user's checkout.
+// environment returns env, changed so that Git in a work tree neither prompts nor reaches into the user's checkout.
 func (c *clone) environment(env []string) []string {
 	env = slices.DeleteFunc(slices.Clone(env), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")

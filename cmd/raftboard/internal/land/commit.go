@@ -51,6 +51,7 @@ func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
 	if d.work, err = t.stage(ctx, d.base); err != nil {
 		return err
 	}
+	// With a nil list, the function without only removes repeats.
 	if t.leftOut = without(t.leftOut, nil); len(t.leftOut) > 0 {
 		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
 	}
@@ -89,6 +90,8 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
 		if a.commandsMessage = false; is[messageRefused](err) {
+			// The hooks have refused the worker's own message. Run them on that message without the work: alone is their refusal, and
+			// untried is the error if they could not be run.
 			if alone, untried := a.tryMessageHooks(ctx, d.base); untried != nil {
 				t.Refused = true
 				return untried
@@ -103,7 +106,8 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	return err
 }
 
-// commitWithHooks returns a mendable if the pre-commit hook refuses, and a messageRefused if a later one does.
+// commitWithHooks commits the staged work, and returns the commit. The error is a mendable if the pre-commit hook refuses, and a
+// messageRefused if a hook that gets the message does.
 func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (string, error) {
 	commit := func() error {
 		_ = os.Remove(t.own(messageFile)) // it may be missing
@@ -122,7 +126,8 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 		}
 	}
 	err := commit()
-	if is[mendable](err) { // a hook that formats files fails once
+	// A hook that formats files fails after it has changed them. So stage again, and if the files have changed, try once more.
+	if is[mendable](err) {
 		if formatted, unstaged := t.stage(ctx, d.base); unstaged != nil {
 			t.Refused, err = true, unstaged
 		} else if !slices.Equal(formatted, d.work) {
@@ -177,7 +182,7 @@ func (t *tree) markedFiles(ctx context.Context, base string, work []change) (mar
 	return without(marked, nil), q.err
 }
 
-// countMarkers leaves out the line of equals signs, which also underlines headings.
+// countMarkers counts the lines that begin or end a conflict. It leaves out the line of equals signs, which also underlines headings.
 func countMarkers(text string, size int) (n int) {
 	for line := range strings.Lines(text) {
 		word, _, _ := strings.Cut(strings.TrimRight(line, "\r\n"), " ")
@@ -196,6 +201,7 @@ func (a *attempt) checkSubmodules(ctx context.Context, work []change) error {
 	for _, c := range work {
 		inside := t.git.inquire(ctx)
 		inside.git.dir = filepath.Join(t.Dir, c.path)
+		// A changed link to a repository can land only if it is a submodule, and a remote branch or a tag of it contains the commit.
 		if commit, is := c.submoduleCommit(); is && (!t.hasSubmodules() || inside.run("for-each-ref", "--contains", commit, "refs/remotes", "refs/tags") == "") {
 			a.log("%s", inside.run("log", "--patch", "--max-count=20", commit, "--not", "--remotes"))
 			return errors.Join(fmt.Errorf("%s is a repository of its own, and no submodule's remote has its commit %s; the log has the patch", c.path, short(commit)), inside.err)

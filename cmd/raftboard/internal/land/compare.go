@@ -70,8 +70,8 @@ type mention struct {
 
 var mentionForm = lazyregexp.New(`(?ms)^\s*` + itemTrailer + `: (\S+).*?^\s*` + generationTrailer + `: (\d+)`) // constant: see mention
 
-// mentions lists the attempts that are named in the commits of the Git range except..history, the oldest first. If the
-// clone lacks the commit except, it reads all of history. It deepens a shallow clone if necessary.
+// mentions lists the attempts that are named in the commits of the Git range except..history, the oldest first. If the clone lacks the
+// commit that except names, it reads every commit up to history. It deepens a shallow clone if necessary.
 func (b *Branch) mentions(q *inquiry, history, except string) (all []mention) {
 	if !landnote.IsCommit(except) {
 		except = ""
@@ -114,8 +114,9 @@ func (b *Branch) listItems(ctx context.Context, in boardpb.LeaseState) (rows []*
 	}
 }
 
-// findDropped returns all done items of the branch, and those of their commits since the baseline that history lacks.
-// It takes the commits from the board, because it may be that no clone has ever fetched a dropped commit.
+// findDropped returns all done items of the branch. It also returns the commits that those items have landed since the baseline, but
+// that the commit named history does not contain. It takes the commits from the board, because it may be that no clone has ever fetched
+// a dropped commit.
 func (b *Branch) findDropped(q *inquiry, history string, base baseline) (done []*wirepb.LeaseRow, dropped []mention) {
 	if q.err == nil {
 		done, q.err = b.listItems(q.ctx, boardpb.LeaseState_LEASE_STATE_DONE)
@@ -178,8 +179,8 @@ func (b *Branch) compareItems(ctx context.Context, s *State, head string) error 
 		_, dropped := b.findDropped(q, head, s.baseline)
 		s.baseline.Dropped = false
 		for _, m := range dropped {
-			// Without a baseline, the item may be from an earlier branch of this name, so the tip must vouch for it if
-			// it can.
+			// Without a baseline, the item may be from an earlier branch of this name. It then counts only if the tip contains its
+			// commit, or if this clone has no tip to check against.
 			if began > 0 || !hasTip || q.contains(s.Tip, m.commit) {
 				s.OnlyOnBoard = append(s.OnlyOnBoard, m.Key)
 				// The baseline stays before the dropped commit, so that later comparisons still find it.

@@ -25,6 +25,8 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 	}
 	last := attemptID{a.id.Key, item.Review.Notes[0].Generation}
 	for _, p := range item.Lease.Previous {
+		// The work is outdated if its attempt or a later one ended in a cancellation or a completion, or had an input that was replaced
+		// since.
 		outdated := p.InputRef != "" || p.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED || p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 		if outdated && p.Generation >= last.Generation {
 			return nil
@@ -84,7 +86,8 @@ func (a *attempt) fetchEarlier(ctx context.Context) error {
 // unusableWork says why this attempt cannot go on with the earlier work. A later one may be able to.
 type unusableWork struct{ error }
 
-// awaitEarlier postpones the item. After about ten minutes it gives up on the earlier work, or no attempt could ever start.
+// awaitEarlier postpones an item whose earlier work cannot be used now. After about ten minutes it gives up on that work, because
+// otherwise no attempt might ever start.
 func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
 	const mostTries = 12
 	work := a.note.From
@@ -94,7 +97,8 @@ func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
 	if work.Unusable >= mostTries && unknown == nil {
 		a.note.From, delay, problem = nil, time.Second, fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
 	}
-	if a.reportStage(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" { // its command has had its one run
+	// If the finished work was given up and the item allows only one attempt, the item fails: its command must not run a second time.
+	if a.reportStage(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" {
 		return problem
 	}
 	return client.RetryAfter(delay, fmt.Errorf("%w: %w", ErrCannotStart, problem))
@@ -121,9 +125,10 @@ func (a *attempt) adoptOffer(ctx context.Context, work *landnote.Work, offer *bo
 	return a.resumeReview(ctx, work)
 }
 
-// commitEarlier is takeOver for work that still has to pass the commit hooks.
+// commitEarlier prepares to land finished work that still has to pass the commit hooks. It does not run the command again.
 func (a *attempt) commitEarlier(ctx context.Context, offer *boardpb.Offer) (err error) {
-	// On its old base the work has no conflict. But only the tip can have the fix for a hook that refuses everything.
+	// The work is normally committed on its old base, where it has no conflict. But if a hook has refused it, it goes on the tip of the
+	// branch, because only the tip can have the fix for a hook that refuses everything.
 	onTip := a.note.From.Refused
 	if !onTip {
 		a.tree.Start, err = a.clone.commitOf(ctx, a.note.From.Commit+"^")

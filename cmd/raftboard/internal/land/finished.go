@@ -22,8 +22,8 @@ const freeDeaths = 3
 
 func (a *attempt) ownRef() string { return a.refs() + workRefs + a.id.inRef() }
 
-// secure puts the commit and its result where the next claimant finds them if this worker dies. A refusal by the board or
-// the remote is no error yet, because landing meets it again and looks into it.
+// secure puts the commit and its result where the item's next attempt finds them if this worker dies. A refusal by the board or the
+// remote is not returned, because the landing that follows meets the same refusal and looks for its cause.
 func (a *attempt) secure(ctx context.Context) error {
 	t := a.tree
 	if err := errors.Join(a.describe(ctx, &a.note, t.Commit), t.save(ctx)); err != nil {
@@ -44,8 +44,8 @@ func (a *attempt) secure(ctx context.Context) error {
 	return nil
 }
 
-// resumeReview stores the note without clearing the offer. From then until a command starts, the death of this worker
-// uses no attempt.
+// resumeReview stores the attempt's note on the board, without clearing the offer. From then until a command starts, the death of this
+// worker uses none of the item's attempts, up to freeDeaths times.
 func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
 	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
 }
@@ -108,8 +108,8 @@ func (a *attempt) handOver(ctx context.Context, problem error) error {
 	return client.RetryAfter(pause(a.note.Next.Postponed, 2*time.Minute), problem)
 }
 
-// offer stores a result without completing the item. The review must have begun, or the same operation would complete
-// it.
+// offer stores a result without completing the item. The attempt must have put the item under review on the board before. Otherwise the
+// same operation would complete the item.
 func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
 	op.Key, op.Generation = a.id.Key, a.id.Generation
 	return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Complete{Complete: op}}}))

@@ -25,7 +25,8 @@ type view struct {
 	holdsTip bool              // the branch contains the tip
 }
 
-// base is what new work builds on. Beyond the tip it has what people have pushed.
+// base returns the commit that new work builds on. If the branch contains the tip, that is the branch's head, which also has what people
+// have pushed since.
 func (v view) base() string {
 	if v.holdsTip {
 		return v.head
@@ -40,8 +41,8 @@ type sighting struct {
 	err   error
 }
 
-// look returns a view that is newer than the call, or why landing cannot go on. Attempts that ask at once share a
-// fetch.
+// look fetches the branch and returns a view that is no older than the call, or an error that says why landing cannot go on. Attempts
+// that call it at the same time share a fetch.
 func (b *Branch) look(ctx context.Context) (view, error) {
 	asked := time.Now()
 	select {
@@ -112,7 +113,8 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 	v.refs, err = b.clone.localRefs(ctx, here)
 	if v.head = v.refs["head"]; err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
 		if dir, err := b.checkedOutIn(ctx); err != nil || isTree(dir) {
-			return v, cmp.Or(err, errCheckedOut) // the command's commits on it must not pass for a person's pushes
+			// A command has the branch checked out in its work tree. Its commits there must not be taken for a person's pushes.
+			return v, cmp.Or(err, errCheckedOut)
 		}
 	}
 	return v, err
@@ -155,7 +157,8 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 	if v.holdsTip {
 		return nil
 	}
-	// Workers will push this commit, so whoever named it must have been able to push it too.
+	// Workers are about to push this commit to the branch. Whoever named it on the board must have the right to push too, which the
+	// commit's landing ref on the remote proves.
 	kind, id := parseAttemptRef(t.Ref)
 	if kind != landingRefs || v.refs[strings.TrimPrefix(t.Ref, b.refs())] != t.Commit {
 		return b.stop(v, fmt.Sprintf("the branch does not contain the tip %s: the branch was rewritten, or no worker made that tip", short(t.Commit)))
@@ -164,6 +167,7 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 	if err != nil {
 		return err
 	}
+	// The attempt still runs, or it has ended in some other way than by completing the item.
 	if id.holds(item.Lease) || id.ending(item.Lease) != 0 && !id.completed(item.Lease) {
 		return b.stop(v, "the tip on the board is the work of an attempt that did not complete "+id.Key)
 	}
@@ -197,7 +201,8 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 		if err != nil || v.holdsTip {
 			return v, err
 		}
-		if n >= 3 && refused != nil { // until then, it may have lost a race with another worker or a person
+		// The first few refusals are retried, because the push may only have lost a race with another worker or a person.
+		if n >= 3 && refused != nil {
 			return v, b.explainRefusal(v, refused)
 		}
 		behind, err := b.clone.contains(ctx, v.tip.Commit, v.head)
@@ -212,7 +217,8 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 	}
 }
 
-// explainRefusal asks a person if a rule of the server keeps the tip from the branch.
+// explainRefusal returns the error for a refused push of the tip. If a rule of the server forbids the push, that is a StoppedError,
+// which leads to a question to a person.
 func (b *Branch) explainRefusal(v view, refused error) error {
 	if !forbiddenPush.MatchString(refused.Error()) || b.clone.remote == "" {
 		return fmt.Errorf("cannot move %s to its tip: %w", b.Name, refused)
@@ -222,8 +228,8 @@ func (b *Branch) explainRefusal(v view, refused error) error {
 	return stop
 }
 
-// publish fast-forwards the branch from the commit from to a commit that also contains the tip. The same push deletes
-// the tip's landing ref and the needless refs. Despite --force-with-lease, it forces nothing: the two leases only keep
+// publish fast-forwards the branch to commit, which contains the tip. from is the head that the branch is expected to have. The same
+// push deletes the tip's landing ref and the needless refs. Despite --force-with-lease, it forces nothing: those two options only keep
 // it from putting back what a person has taken off the branch.
 func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needless ...string) error {
 	move := []string{"--force-with-lease=" + b.head() + ":" + from, commit + ":" + b.head()}

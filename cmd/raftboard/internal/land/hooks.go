@@ -44,7 +44,8 @@ func (a *attempt) prepareForHook(ctx context.Context, commit string) error {
 	return err
 }
 
-// tryHook runs a hook on a commit without any work, and returns how the hook has failed.
+// tryHook runs a hook in a scratch tree of a commit, without any item's work. refusal is the hook's failure, and err says why the hook
+// could not be tried.
 func (b *Branch) tryHook(ctx context.Context, commit string, env []string, name, argument string) (refusal, err error) {
 	err = b.inScratchTree(ctx, commit, env, func(a *attempt) error {
 		err := a.prepareForHook(ctx, commit)
@@ -81,7 +82,7 @@ func (a *attempt) tryMessageHooks(ctx context.Context, base string) (refusal, er
 	return nil, nil
 }
 
-// findMissingTools says what the repository relies on and this clone lacks. Git would go on without a word.
+// findMissingTools returns an error if the repository relies on Git LFS or on hooks that this clone lacks. Git itself would not say so.
 func (t *tree) findMissingTools(ctx context.Context) error {
 	q := t.clone.inquire(ctx)
 	q.git.dir = t.Dir
@@ -111,8 +112,8 @@ func (b *Branch) pushCommit(ctx context.Context, commit string, args ...string) 
 	return rejected, err
 }
 
-// checkCommitHook refuses a pre-commit hook that lacks a program, and so would hold up every item. Any other failure may
-// come from having nothing to commit.
+// checkCommitHook returns an error if the pre-commit hook needs a program that is missing, because it would hold up every item. It
+// ignores any other failure of the hook, which may come from having nothing to commit.
 func (b *Branch) checkCommitHook(ctx context.Context, commit string) error {
 	if !b.clone.hasHook("pre-commit") {
 		return nil
@@ -125,9 +126,9 @@ func (b *Branch) checkCommitHook(ctx context.Context, commit string) error {
 	return err
 }
 
-// sideHooks tracks the pushes of work that is not in the landing line. Their pre-push hooks may run the same tests as
-// the check, on the same port, and so make the check fail. As a rule these pushes do not wait for a running check,
-// because finished work has to leave the machine before its worker dies.
+// sideHooks tracks the pushes that only save work, as opposed to those of the attempts that are being checked and landed (the landing
+// line). Their pre-push hooks may run the same tests as the check, on the same port, and so make the check fail. As a rule these pushes
+// do not wait for a running check, because finished work has to leave the machine before its worker dies.
 type sideHooks struct {
 	gate         sync.RWMutex
 	begun, ended atomic.Int64

@@ -19,7 +19,7 @@ import (
 // This file deals with a commit hook that rejects every commit. That is no fault of the item, so its command does not run
 // again. But no hook has passed the work either, so it stays in this clone until one does.
 
-// brokenHook is what a hook has said of a commit without the work.
+// brokenHook is the error of a hook that also rejects a commit without the item's work.
 type brokenHook struct{ error }
 
 // blameCommit decides what becomes of work that could not be committed.
@@ -28,6 +28,7 @@ func (a *attempt) blameCommit(ctx context.Context, d draft, failure error) error
 	if t.Refused {
 		a.warn(ctx, t.writeRecord()) // if this worker dies now, a sweep must not push the work
 	}
+	// The hooks are now tried without the work. refusal is set if they reject that too, and untried if they could not be run.
 	var refusal, untried error
 	switch timedOut := errors.Is(failure, client.ErrTimeLimit); {
 	case is[uncommitted](failure):
@@ -70,7 +71,8 @@ func (t *tree) stageTrialFile(ctx context.Context) error {
 	return t.git.do(ctx, "add", "--force", trialFile)
 }
 
-// rejectsEveryMessage tells that a better message would not end the refusal of a message hook. In doubt, it returns false.
+// rejectsEveryMessage tells whether a message hook would refuse any message, so that a better one cannot help. In doubt, it returns
+// false.
 func (a *attempt) rejectsEveryMessage(ctx context.Context, base string, refusal error) (rejects bool) {
 	if cannotRun(refusal) || errors.Is(refusal, client.ErrTimeLimit) {
 		return true
@@ -140,7 +142,8 @@ func (a *attempt) tryCommitHook(ctx context.Context, base string) (refusal, err 
 	return refusal, err
 }
 
-// waitForHook postpones the item, and has the board offer it to this machine first.
+// waitForHook postpones the item until the hook is fixed. Only this clone has the work, so the board gives the item to this machine
+// first.
 func (a *attempt) waitForHook(ctx context.Context, problem error) error {
 	host := client.ThisProcess().Host
 	held := fmt.Errorf("a Git hook on %s also rejects a commit without this work, so fix the hook or push a fix to %s: %w", host, a.Name, problem)

@@ -25,7 +25,7 @@ func (q *inquiry) run(args ...string) (out string) {
 	return ""
 }
 
-// lookUp is like run, but takes the exit status 1 for an empty answer.
+// lookUp is like run, but treats the exit status 1 as an empty answer, and not as an error.
 func (q *inquiry) lookUp(args ...string) (out string) {
 	if q.err == nil {
 		if out = q.run(args...); statusOf(q.err) == 1 {
@@ -49,7 +49,8 @@ func (q *inquiry) messageOf(commit string) string {
 	return strings.TrimSpace(q.run("log", "-1", "--format=%B", commit, "--"))
 }
 
-// contains tells whether commit is history or one of its ancestors. If the repository lacks either, the answer is no.
+// contains tells whether commit is the same as the commit named history, or an ancestor of it. If the repository lacks either, the
+// answer is no.
 func (q *inquiry) contains(history, commit string) bool {
 	if history == commit || q.err != nil {
 		return q.err == nil
@@ -65,7 +66,7 @@ func (q *inquiry) contains(history, commit string) bool {
 // refMove is an entry of a reflog.
 type refMove struct{ to, how string }
 
-// movesOf lists the newest first.
+// movesOf returns the entries of a ref's reflog, the newest first.
 func (q *inquiry) movesOf(ref string) (moves []refMove) {
 	if q.commitOf(ref) == "" {
 		return nil

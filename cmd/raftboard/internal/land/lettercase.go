@@ -11,8 +11,9 @@ import (
 
 var errSameName = errors.New("keep the clone and RAFTBOARD_TREES on a case-sensitive volume, or rename one of the files")
 
-// checkLetterCase is for the usual disk of a Mac. Git checks out Makefile and makefile as one file there, so every item
-// would land a change that replaces the content of one with that of the other.
+// checkLetterCase returns an error if the branch has two files whose names differ only in case, and the disk ignores case, as a Mac's
+// usually does. Git checks out Makefile and makefile as one file there, so every item would land a change that replaces the content of
+// one with that of the other.
 func (t *tree) checkLetterCase(ctx context.Context) error {
 	if !t.clone.ignoresCase {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// uploadLargeFiles does what the pre-push hook of Git LFS does. Where husky or the user owns that hook, LFS has none,
-// and other machines could not check out the commit.
+// uploadLargeFiles uploads a commit's Git LFS files, as the pre-push hook of LFS would. If husky or the user has installed another
+// pre-push hook, that of LFS does not run, and other machines could not check out the commit.
 func (c *clone) uploadLargeFiles(ctx context.Context, commit string) error {
 	if !c.hasLFS || c.remote == "" || !exists(filepath.Join(c.shared, "lfs", "objects")) {
 		return nil
@@ -40,7 +40,8 @@ func (t *tree) isLFSHook(name string) bool {
 	return (base == "pre-push" || strings.HasPrefix(base, "post-")) && lfsHook.MatchString(t.smallFile(name))
 }
 
-// isMergedPointer finds a large file whose two pointers Git has merged as text. LFS would store that text as the file.
+// isMergedPointer tells whether a file is the result of merging two LFS pointers as text. A pointer is the small text that Git stores in
+// place of a large file. LFS would store the merged text as the file's content.
 func (t *tree) isMergedPointer(name string) bool {
 	text := t.smallFile(name)
 	return strings.HasPrefix(text, "version https://git-lfs.") && strings.Count(text, "\noid sha256:") > 1

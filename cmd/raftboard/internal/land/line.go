@@ -71,7 +71,9 @@ func (a *attempt) land(ctx context.Context) error {
 
 // tryToLand goes through the line once.
 func (a *attempt) tryToLand(ctx context.Context) (err error) {
-	if a.note.Stage == landnote.HeldUp { // a machine that is cut off from the remote must not hold up the others
+	// The last try failed for an outside cause. Test the remote before joining the line, so that a machine which is cut off from it does
+	// not hold up the others.
+	if a.note.Stage == landnote.HeldUp {
 		_, err = a.look(ctx)
 	} else if a.turn != nil && !a.tree.InUse { // earlier work that has waited for its turn may conflict by now, so find that out before queueing
 		err = a.applyTo(ctx, a.tree.Start)
@@ -138,8 +140,8 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	return nil
 }
 
-// checkOnNewest ends with a candidate whose base is on the branch. It makes another if a person has pushed during the
-// check, but not for ever, because people may push more often than a check ends.
+// checkOnNewest sets a.candidate to the work on top of a commit that is on the branch. If a person has pushed during the check, it
+// rebases and checks again. It does so only a few times, because people may push faster than a check runs.
 func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 	const mostChecks = 3
 	for checks := 0; ; checks++ {
@@ -157,11 +159,16 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 			a.candidate.base = v.head
 		}
 		switch c, q := a.candidate, a.clone.inquire(ctx); {
+		// There is no candidate yet.
 		case c.base == "":
-		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base): // work that will not land has let others pass, so its base may be older
+		// The candidate is on the branch's head. One that will not land may have an older base, because it has let the attempts behind
+		// it pass.
+		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base):
 			return v, nil
 		case checks >= mostChecks && q.contains(v.head, c.base) && q.contains(c.base, v.tip.Commit):
-			return v, a.applyTo(ctx, v.head) // only test for a conflict, which after the completion would stop all landing
+			// The checks are used up, and only people have pushed since the last one. So just test for a conflict with their commits,
+			// which would stop all landing if it turned up after the completion.
+			return v, a.applyTo(ctx, v.head)
 		case q.err != nil:
 			return v, q.err
 		}
@@ -182,8 +189,8 @@ func (a *attempt) sweepIfLeftOver(v view) {
 	}
 }
 
-// makeCandidate rebases the work on base, checks it and sets a.candidate. A conflict or a failed check is stored there
-// and not returned, because it counts only once base has landed.
+// makeCandidate rebases the work on base, checks it and sets a.candidate. A conflict or a failed check is stored there and not returned.
+// base may be a commit that another attempt has only proposed, so the failure counts only once base has landed.
 //
 // ahead is the commit of the predecessor in the line, or the tip. If that changes during the check, the candidate stays
 // empty.
@@ -234,7 +241,7 @@ func (a *attempt) checkCommit(ctx context.Context, commit, base, ahead string) e
 	})
 }
 
-// rebase returns "" if base has all of the work already.
+// rebase returns a commit with the work on top of base, or "" if base has all of the work already.
 func (a *attempt) rebase(ctx context.Context, base string) (string, error) {
 	t, commit, q := a.tree, a.tree.Commit, a.tree.git.inquire(ctx)
 	if !t.InUse || q.commitOf(commit+"^") != base {
@@ -321,7 +328,8 @@ func (a *attempt) pushNew(ctx context.Context, commit, ref string) error {
 	}
 	defer cancel()
 	_, err := a.clone.pushFrom(limited, a.tree.git, commit+":"+ref)
-	if err == nil && (!a.secured || !a.tree.InUse) { // a move to another base adds no large file
+	// Large files are not uploaded again if this attempt has pushed its work before, because a rebase adds none.
+	if err == nil && (!a.secured || !a.tree.InUse) {
 		err = a.clone.uploadLargeFiles(ctx, commit)
 	}
 	return err

@@ -36,7 +36,7 @@ type Decisions struct {
 	MarkDone, AcceptDropped, Force bool
 }
 
-// State changes neither the board nor the remote.
+// State reads the state of the landing. It changes neither the board nor the remote.
 func (b *Branch) State(ctx context.Context) (State, error) {
 	t, err := b.readTip(ctx)
 	if err != nil {
@@ -87,7 +87,8 @@ func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 	return s, err
 }
 
-// isForeign tells whether the remote lacks the start ref, also from before a restore or a fork.
+// isForeign tells whether the remote lacks a start ref, which is pushed whenever landing is started or resumed. It also looks for one
+// from before the board was restored or forked.
 func (b *Branch) isForeign(ctx context.Context, t tip) (bool, error) {
 	refs, err := b.clone.remoteRefs(ctx, b.refs()+startRefs)
 	if err == nil && len(refs) == 0 {
@@ -171,9 +172,12 @@ func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key 
 	}
 	if item.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED || item.Lease.FreeTMs > 0 {
 		statuses := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_DELAYED}
-		_, _ = b.Board.Retry(ctx, client.Selection{Keys: []string{key}, Statuses: statuses}, client.RetryOptions{}) // else the claim says what is in the way
+		// An error is ignored, because the claim below then fails and says what is in the way.
+		_, _ = b.Board.Retry(ctx, client.Selection{Keys: []string{key}, Statuses: statuses}, client.RetryOptions{})
 	}
-	if item.Lease.Awaiting { // stop waiting for other items: they had ended, but nothing says how, so they run again
+	// The item waits for other items. Its commit has landed, so they must have ended once, but the board no longer knows how. They run
+	// again, and this item stops waiting for them.
+	if item.Lease.Awaiting {
 		if _, err := b.Board.Edit(ctx, client.Selection{Keys: []string{key}}, client.Changes{After: &[]string{}, Reason: "its commit has landed"}); err != nil {
 			return err
 		}

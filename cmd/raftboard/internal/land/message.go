@@ -42,7 +42,8 @@ func fillTemplate(template, key, title string) string {
 		return strings.NewReplacer("{key}", key, "{title}", title).Replace(template)
 	}
 	subject, _, _ := strings.Cut(fill(""), "\n")
-	title = cmp.Or(strings.TrimRight(title, "."), "complete "+key) // common rules refuse a full stop
+	// Common rules for commit messages refuse a subject that ends in a full stop.
+	title = cmp.Or(strings.TrimRight(title, "."), "complete "+key)
 	return fill(cut(title, max(72-utf8.RuneCountInString(subject), 20)))
 }
 
@@ -68,7 +69,8 @@ func message(id attemptID, texts ...string) string {
 	for _, text := range texts {
 		text = plainText(text)
 		end := lastTrailers.FindString(text)
-		trailers = append(trailers, trailerForm.FindAllString(strings.ReplaceAll(end, "\nBREAKING CHANGE", "\nBREAKING-CHANGE"), -1)...) // Git allows no space
+		// Git allows no space in the name of a trailer.
+		trailers = append(trailers, trailerForm.FindAllString(strings.ReplaceAll(end, "\nBREAKING CHANGE", "\nBREAKING-CHANGE"), -1)...)
 		body.WriteString(strings.TrimSpace(strings.TrimSuffix(text, end)) + "\n\n")
 	}
 	return fmt.Sprintf("%s\n%s\n%s: %s\n%s: %d\n", cmp.Or(strings.TrimSpace(body.String()), "Complete "+id.Key), strings.Join(without(trailers, nil), ""),

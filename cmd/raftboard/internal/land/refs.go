@@ -12,7 +12,8 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// The kinds of refs below a branch's prefix. Making one takes the right to push, so they prove more than the board does.
+// These are the kinds of refs that landing keeps on the remote, below a prefix for each branch. Making one takes the right to push, so a
+// ref can be trusted more than what the board says. The comment on each kind begins with the rest of its name.
 const (
 	startRefs   = "start/" // RANDOM: landing was started or resumed in this repository
 	landingRefs = "land/"  // KEY@GENERATION/COMMIT: a commit that may become the tip
@@ -58,7 +59,8 @@ func (id attemptID) inRef() string {
 // refOf names the attempt's landing or check ref for a commit, without the branch's prefix.
 func (id attemptID) refOf(kind, commit string) string { return kind + id.inRef() + "/" + short(commit) }
 
-// constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.
+// constant: the form of an attempt's ref. Anybody can write to the board, so a text from there is passed to git only if it has this form
+// or is the hash of a commit.
 var attemptRefForm = lazyregexp.New(`^refs/raftboard/[0-9a-f]{12}/(land/|check/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
 
 // parseAttemptRef returns the kind "" unless the ref is that of an attempt.

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A transfer that prints no progress for so long has hung. A pre-push hook may run tests in silence.
+// A transfer that prints no progress for transferSilence has hung. A push with a pre-push hook gets hookSilence, because the hook may
+// run tests without printing anything.
 const transferSilence, hookSilence = time.Minute, 15 * time.Minute
 
 // target is what to fetch from and push to. A clone without a remote serves as its own.
@@ -38,7 +39,9 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 	if g.silence = transferSilence; c.hasPushHook() && !slices.Contains(args, "--no-verify") {
 		g.silence = hookSilence
 	}
-	if c.remote == "" { // another setting would let a push change the user's checkout
+	// The clone pushes to itself. Git must refuse a branch that is checked out, whatever the user has configured, or the push could
+	// change the user's checkout.
+	if c.remote == "" {
 		args = append(args, "--no-verify", "--receive-pack=git -c receive.denyCurrentBranch=refuse receive-pack")
 	}
 	out, err := g.run(ctx, append([]string{"push", "--porcelain", "--progress", "--no-follow-tags", "--no-recurse-submodules", c.target()}, args...)...)
@@ -61,8 +64,8 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 	return rejected, err
 }
 
-// moveRefs is a push that brings no new work. It skips the pre-push hook, which has seen that work, and which
-// would run in the user's checkout.
+// moveRefs pushes refs whose commits bring no new work, or deletes refs. It skips the pre-push hook, because the hook has already seen
+// the work, and would run in the user's checkout.
 func (c *clone) moveRefs(ctx context.Context, args ...string) error {
 	for some := range slices.Chunk(args, 200) {
 		if _, err := c.pushFrom(ctx, c.git, append(some, "--no-verify")...); err != nil {

@@ -90,11 +90,13 @@ func (a *attempt) saveOwn(ctx context.Context) error {
 		return nil
 	}
 	planted.Point("land.saving")
-	if t.save(ctx) != nil { // the trouble may have been another command's lock
+	// Try twice, because another Git command may have held a lock.
+	if t.save(ctx) != nil {
 		if err := t.save(ctx); err != nil {
 			return err
 		}
 	}
+	// The note keeps its stage and problem only if finished work is held up.
 	if note.Next == nil || note.Next.FinishedFor == "" || note.Stage != landnote.HeldUp {
 		note.Stage, note.Problem = landnote.Saved, ""
 	}
@@ -158,7 +160,9 @@ func (t *tree) pushSaved(ctx context.Context) error {
 		}
 	}
 	rejected, err := t.clone.pushFrom(ctx, t.git, t.Commit+":"+t.Ref)
-	if len(rejected) > 0 && t.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil { // a sweep has saved the same work from its landing ref
+	// The remote already has the ref, because another worker's sweep has saved the same work from this attempt's landing ref. Use that
+	// commit.
+	if len(rejected) > 0 && t.clone.fetch(ctx, "+"+t.Ref+":"+t.Ref) == nil {
 		saved, err := t.clone.commitOf(ctx, t.Ref)
 		t.Commit = cmp.Or(saved, t.Commit)
 		return err

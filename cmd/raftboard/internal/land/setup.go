@@ -78,7 +78,8 @@ func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
 	return written, err
 }
 
-// constant: the only new files of a setup that can be a part of the work. Any other may be a secret that the work has ceased to ignore.
+// constant: the lock files of package managers. They are the only new files of a setup that can be a part of the work. Any other may be
+// a secret that the work has removed from .gitignore.
 var lockFile = lazyregexp.New(`(\.lockb?|[.-]lock\.(json|yaml|hcl)|(^|/)go\.sum)$`)
 
 // mergeSetupAndWork sorts the changes of a setup that ran on top of earlier work. What the setup writes only because of
@@ -96,9 +97,12 @@ func (a *attempt) mergeSetupAndWork(ctx context.Context) error {
 	err = cmp.Or(err, a.dropUsualChanges(ctx, effects))
 	for name, c := range written {
 		switch {
+		// The setup wrote the file only because of the earlier work, so it stays as written and belongs to the work.
 		case effects[name].path != "":
+		// The setup has overwritten nothing of the earlier work.
 		case earlier[name].path == "" || c.isNew():
 			continue
+		// The setup has overwritten the earlier work, so the work's version is put back.
 		default:
 			err = cmp.Or(err, t.git.do(ctx, "checkout-index", "--force", "--", name))
 		}
@@ -118,7 +122,9 @@ func (a *attempt) dropUsualChanges(ctx context.Context, changes map[string]chang
 			err = cmp.Or(s.tree.updateSubmodules(ctx), s.tree.copySettings(ctx))
 			if err = cmp.Or(err, s.tree.watchSetup(ctx, func() error { return s.setUp(ctx) })); err == nil {
 				bare, err = s.tree.writtenBySetup(ctx)
-			} else if !is[*gitError](err) { // the work may be what mends the setup
+				// The setup fails without the earlier work, which may be what mends it. With nothing to compare, all its changes count as
+				// usual.
+			} else if !is[*gitError](err) {
 				a.log("without the earlier work, %v; so nothing that it writes lands", err)
 				bare, err = changes, nil
 			}
@@ -172,8 +178,8 @@ func (t *tree) listIgnored(ctx context.Context) ([]string, error) {
 	return t.git.paths(ctx, "ls-files", "-z", "--others", "--ignored", "--exclude-standard")
 }
 
-// newIgnored names the command's files that Git ignores. A directory stands for many files, and single files come
-// first, because those are more likely to be written by hand.
+// newIgnored names the command's new files that Git ignores. Many files in one place are named by their directory or a pattern. Single
+// files come first, because they are more likely to be written by hand.
 func (t *tree) newIgnored(ctx context.Context) ([]string, error) {
 	const many = 4
 	all, err := t.listIgnored(ctx)
@@ -196,7 +202,8 @@ func (t *tree) newIgnored(ctx context.Context) ([]string, error) {
 	for _, group := range slices.SortedFunc(maps.Keys(groups), func(x, y string) int { return cmp.Or(len(groups[x])-len(groups[y]), cmp.Compare(x, y)) }) {
 		if len(groups[group]) < many {
 			names = append(names, groups[group]...)
-		} else if !t.wasIgnored(group) { // more packages in the setup's node_modules are no news
+			// A directory that the setup made, such as node_modules, is not worth naming just because it has gained files.
+		} else if !t.wasIgnored(group) {
 			names = append(names, cut(group, 100))
 		}
 	}

@@ -52,7 +52,9 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 		var added []string
 		added, err = t.git.paths(ctx, "ls-files", "-z", "--others", "--exclude-standard")
 		nested = false
-		for _, name := range added { // generators run "git init", and Git would then store a link in place of their files
+		// Project generators run "git init". Git would store only a link to such a nested repository, so its .git is removed. That can
+		// uncover further nested ones.
+		for _, name := range added {
 			dir, isRepository := strings.CutSuffix(name, "/")
 			if !isRepository || bySetup[dir].path != "" {
 				continue
@@ -88,7 +90,9 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	for _, c := range all {
 		wanted := c.after
 		local := t.belongsToMachine(c)
+		// wanted is what the index should have for the path. byGit is true if Git LFS or a post-checkout hook wrote the file.
 		switch byGit := c.isNew() && t.isLFSHook(c.path) || t.Checkout[c.path] == c.after; {
+		// The change stays: it is the command's own, or it comes from a branch that the command has merged.
 		case !local && !byGit && bySetup[c.path].after != c.after, t.cameByMerge(q, c):
 		case byGit:
 			wanted = c.before
@@ -134,7 +138,8 @@ func (t *tree) applyEarlier(ctx context.Context, commit string) (conflicts []str
 		conflicts, err = t.pick(ctx, commit)
 	}
 	for _, name := range conflicts {
-		if err == nil && t.isMergedPointer(name) { // as any binary file, it gets the tip's version
+		// Git has merged two LFS pointers as text. Like any binary file in a conflict, the file gets the tip's version.
+		if err == nil && t.isMergedPointer(name) {
 			err = t.git.mechanical().do(ctx, "--literal-pathspecs", "checkout", "--ours", "--", name)
 		}
 	}

@@ -14,8 +14,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Start refuses a worker that could not land, gives a new branch its tip, and sweeps up after dead workers.
-// If landing has only stopped, it warns.
+// Start prepares this worker for landing, and fails if it could not land. If the board has no tip for the branch yet, which is the
+// commit that the branch must contain, Start stores one. It also cleans up after dead workers. If landing is merely stopped until a
+// person acts, Start only warns.
 func (b *Branch) Start(ctx context.Context) error {
 	if err := b.checkBoard(ctx); err != nil {
 		return err
@@ -30,8 +31,9 @@ func (b *Branch) Start(ctx context.Context) error {
 	t, err := b.readTip(ctx)
 	if err == nil && t.stored == nil {
 		var s State
-		// The branch has items that this board would run again, so the board is from a backup that had no tip yet. A
-		// tip of another incarnation stops all workers, as the tip in a later backup would.
+		// Without a tip, s.Stopped is set only if the branch has items that this board would run again. The board then comes from a
+		// backup that had no tip yet. The new tip gets a false incarnation, so that all workers stop, just as they would after the
+		// restore of a backup with a tip.
 		if s, err = b.stateAt(ctx, t); err == nil && s.Stopped != nil {
 			err = b.begin(ctx, t, "before the restore", baseline{})
 		} else if err == nil {
@@ -52,7 +54,8 @@ func (b *Branch) Start(ctx context.Context) error {
 	if err != nil && !isStop(err) && !errors.Is(err, errCheckedOut) {
 		return explainRemote(err)
 	}
-	b.warn(ctx, b.sweepRefs(ctx)) // also of a stop
+	// If landing has stopped, sweepRefs returns that error, so this also warns of the stop.
+	b.warn(ctx, b.sweepRefs(ctx))
 	return nil
 }
 
@@ -211,8 +214,9 @@ func (b *Branch) announce(ctx context.Context, first, remark string) error {
 // constant: how servers word that a rule forbids a push.
 var forbiddenPush = lazyregexp.New(`(?i)remote rejected.*(declined|protect|denied|deny|prohibit|permi|not allowed|checked out)`)
 
-// checkPush finds out whether the branch takes a push, without changing it. A dry run would not reach the server's rules.
-// So it pushes an empty commit atomically with a ref that cannot exist, which the server notices only after those rules.
+// checkPush finds out whether the server would accept a push to the branch, without changing the branch. A dry run would not reach the
+// server's rules. So it pushes an empty commit in one atomic push together with a ref that cannot exist. The server applies its rules
+// first, and only then rejects that ref and with it the whole push.
 func (b *Branch) checkPush(ctx context.Context, v view) error {
 	trial, err := b.clone.trialCommit(ctx, v.head)
 	if err != nil {

@@ -102,7 +102,9 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 		ref, commit, item := b.refs()+name, all[name], items[i]
 		kind, id := parseAttemptRef(ref)
 		goneMeanwhile := kind == landingRefs && v.refs[name] == ""
+		// A case that does not end in continue lets the ref be deleted below.
 		switch saved := workRefs + id.inRef(); {
+		// Leave the ref alone if it is not an attempt's, if its attempt still runs, or if it is gone already.
 		case kind == "" || id.holds(item.Lease) || goneMeanwhile:
 			continue
 		case kind == checkRefs || isPurged(id, item):
@@ -134,11 +136,13 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 // isMerged tells whether the branch has the commit of a done item. It does not if a person has resumed landing without
 // that item.
 func isMerged(q *inquiry, v view, landed string) bool {
-	return !landnote.IsCommit(landed) || q.contains(v.head, landed) // it may have changed nothing
+	// An item that has changed no file has no commit, and so counts as merged.
+	return !landnote.IsCommit(landed) || q.contains(v.head, landed)
 }
 
 // isPurged tells whether the attempt's item has been removed from the board, even if a new item has taken its key.
 func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
+	// The board lists an item's last MaxPrevious attempts. If that list is not full and lacks this attempt, the item is a new one.
 	return !item.Lease.GetPosted() || id.ending(item.Lease) == 0 && len(item.Lease.Previous) < state.MaxPrevious
 }
 
@@ -154,7 +158,8 @@ func (b *Branch) pushLate(ctx context.Context, id attemptID, ref, commit string,
 	if note := id.noteIn(item.Review); err == nil && note.OnlyOn != "" {
 		note.OnlyOn = ""
 		_ = b.storeNote(ctx, id, note) // the clone still has the ref, so the old note stays true
-	} else if statusOf(err) == 1 { // its own worker has warned of that
+		// The push was rejected, as by a hook, so this process does not try it again. The worker that saved the work has warned of that.
+	} else if statusOf(err) == 1 {
 		b.refused[ref], err = true, nil
 	}
 	return err

@@ -22,7 +22,8 @@ import (
 // checks, each locks a path of its own below that, and the generations of these locks give their order. So the board
 // keeps the two kinds apart, and takes a dead worker out of the line.
 //
-// All this only saves checks. Whatever locks and notes say, a commit lands only if the branch has its parent.
+// The line only avoids wasted checks, and is not needed for correctness. Whatever locks and notes say, a commit lands only if the branch
+// has its parent.
 
 func (b *Branch) linePath() string { return ".git/landing/" + b.Name }
 
@@ -107,7 +108,8 @@ func (a *attempt) readPosition(ctx context.Context) (position, error) {
 			return position{}, err
 		case id.holds(item.Lease) && !note.Aside:
 			return position{predecessor: id, commit: note.Proposed}, nil
-		case id.completed(item.Lease) && note.Commit != "": // it is moving the branch
+		// The predecessor has completed its item, and is still pushing its commit to the branch.
+		case id.completed(item.Lease) && note.Commit != "":
 			return position{predecessor: id, commit: note.Commit}, nil
 		}
 	}
@@ -162,7 +164,8 @@ func (a *attempt) whileBehind(ctx context.Context, commit string) (_ context.Con
 				t, err = a.readTip(ctx)
 				p.commit = t.Commit
 			}
-			if err == nil && p.commit != commit || errors.Is(err, errOutOfLine) { // the check goes on through an outage
+			// Any other error, such as an outage of the board, lets the check go on.
+			if err == nil && p.commit != commit || errors.Is(err, errOutOfLine) {
 				cancel(errOutdated)
 			}
 		}

@@ -17,7 +17,8 @@ import (
 // tree is a linked Git work tree, as "git worktree add" makes one. Its exported fields are written to a record in .git,
 // from which another worker can save the work and remove the tree if this worker dies.
 type tree struct {
-	Dir      string            `json:"dir"` // never used again, because a fenced command may still write there
+	// Dir is never used again, because a command that has lost its lease may still write there.
+	Dir      string            `json:"dir"`
 	Attempt  attemptID         `json:"attempt"`
 	Ref      string            `json:"ref"`                // for work that does not land
 	Start    string            `json:"start"`              // the commit that was checked out
@@ -58,7 +59,8 @@ func (b *Branch) newTree(id attemptID, start string, env []string) *tree {
 }
 
 func (t *tree) attach(c *clone, record string, env []string) {
-	t.clone, t.record, t.git = c, record, c.with("core.hooksPath="+c.hooks) // a relative one, as husky's, may not be in the tree
+	// The hooks are those of the user's checkout. A relative hooks path, such as husky's, may not exist in the tree.
+	t.clone, t.record, t.git = c, record, c.with("core.hooksPath="+c.hooks)
 	t.git.dir, t.git.env = t.Dir, env
 }
 
@@ -90,7 +92,7 @@ func (t *tree) checkOut(ctx context.Context) error {
 
 func (t *tree) hasSubmodules() bool { return exists(filepath.Join(t.Dir, ".gitmodules")) }
 
-// updateSubmodules does without --init, which would write to the shared configuration.
+// updateSubmodules checks out the tree's submodules. It avoids --init, which would write to the configuration that all trees share.
 func (t *tree) updateSubmodules(ctx context.Context) error {
 	if !t.hasSubmodules() {
 		return nil
@@ -179,12 +181,13 @@ func (t *tree) conflictsAfter(ctx context.Context, merged error) ([]string, erro
 	return slices.Compact(files), nil
 }
 
-// remove does not use "git worktree remove", which refuses a tree that is damaged or only half made.
+// remove deletes the tree and its record. It does not use "git worktree remove", which refuses a tree that is damaged or only half made.
 func (t *tree) remove() error {
 	if !isTree(t.Dir) {
 		return errors.New(t.record + " does not name a work tree; delete that file")
 	}
-	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree
+	// The record first says that the tree has no work. Otherwise a sweep could save a half-deleted tree as work.
+	t.InUse, t.Commit = false, ""
 	_ = t.writeRecord()            // on a full disk, the removal matters more
 	_ = os.Remove(t.own("gitdir")) // first, so that Git no longer looks at the rest
 	if err := errors.Join(platform.RemoveAll(t.Dir), os.RemoveAll(t.own(""))); err != nil {

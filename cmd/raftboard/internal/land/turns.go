@@ -66,6 +66,7 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// Give the item back if the worker could run another one instead, or if the worker is stopping.
 		if queue.GetCounts().GetReady() > 0 && !slices.ContainsFunc(queue.Rules, limitsClaims) || a.isDraining() {
 			return waitsForTurn{}
 		}
@@ -109,7 +110,8 @@ func (a *attempt) limitTurn(ctx context.Context) (stop func() bool) {
 
 // respectTurns refuses a commit that could spoil the work of an item whose turn it is.
 func (a *attempt) respectTurns(ctx context.Context, commit string) error {
-	if !a.secured { // do not postpone work that is not secured, because its next claimant might have to run the command again
+	// Work that only this worker could land is not postponed, because the next attempt might have to run the command again.
+	if !a.secured {
 		return nil
 	}
 	paths, err := a.turnPaths(ctx, commit)

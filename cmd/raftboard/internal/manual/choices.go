@@ -41,7 +41,8 @@ func Choices(cmd *cobra.Command, flag string) []string {
 	switch {
 	case !cmd.HasParent():
 		return strings.Split(localText(everydayLines), "\n")
-	case cmd.Name() == "serve", cmd.Hidden: // a supervisor shows the end of the log, so the cause must come last
+	// A service manager shows only the end of a log, so no further lines may follow the error.
+	case cmd.Name() == "serve", cmd.Hidden:
 		return nil
 	case cli.OnlyGroups(cmd):
 		lines = append(lines, "the commands of "+cmd.CommandPath()+":")

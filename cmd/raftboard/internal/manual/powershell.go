@@ -42,7 +42,8 @@ var windowsSyntax = []struct{ posix, powerShell string }{
 	{`'("[^"]*")'`, `$1 --text`},
 }
 
-// localText words a text of help for the user's shell. Jobs' scripts that a phrase brings along keep their quotes.
+// localText rewrites a text of help for the user's shell. The replacements from windowsPhrases are not reworded, so the scripts in them
+// keep their quotes.
 func localText(text string) string {
 	if hint.Local == hint.POSIX {
 		return text
