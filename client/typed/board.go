@@ -46,13 +46,16 @@ func Connect(ctx context.Context) (*Board, error) {
 		cfg.Endpoints = endpoints
 		nodesfile.Follow(&cfg)
 	}
-	cfg.OnMembers = func(client.Membership) {} // so that it follows the cluster even before its first call
+	// Setting any callback makes the client track the cluster's nodes even before its first call.
+	cfg.OnMembers = func(client.Membership) {}
 	if timeout := variable("TIMEOUT"); timeout != "" {
 		if cfg.Timeout, err = time.ParseDuration(timeout); err != nil {
 			return nil, fmt.Errorf("RAFTBOARD_TIMEOUT needs a duration such as 30s: %w", err)
 		}
 		cfg.NoLeader = min(cfg.NoLeader, cfg.Timeout)
 	}
+	// A parent process sets AS_IMPLIED if it has only derived the name in AS from its credential. Such a name is not sent,
+	// because the nodes would refuse it together with another credential.
 	if as := variable("AS"); as != variable("AS_IMPLIED") {
 		cfg.As = as
 	}
@@ -93,7 +96,9 @@ func withoutLogin(endpoints []string) (client.Config, error) {
 		return cfg, errors.New("RAFTBOARD_URL names an HTTP port, which Go does not use: set RAFTBOARD_ENDPOINTS too, or run `raftboard login`")
 	}
 	cfg.Endpoints, cfg.Token, cfg.TokenFile = []string{"127.0.0.1:8970"}, variable("TOKEN"), variable("TOKEN_FILE")
-	if owner, found := profile.Owner(cfg.TokenFile); found { // a worker has passed its login on, and a later one may have replaced it
+	// A worker passes the token file of its saved login to its jobs, with pins that name the login's cluster.
+	// A later login may have replaced that file with the token of another cluster, which CheckPin refuses.
+	if owner, found := profile.Owner(cfg.TokenFile); found {
 		for pin := range strings.SplitSeq(os.Getenv(profile.PinVariable), ",") {
 			if err := owner.CheckPin(pin); err != nil {
 				return cfg, err

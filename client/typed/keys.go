@@ -22,10 +22,10 @@ type Entry[T any] struct {
 	Value   T
 	Ref     string // key@version, by which you cite it
 	Author  string
-	Warning string // set if it was invalidated, rests on something that was, or is the input of an item without a result
+	Warning string // set if the version is invalidated, cites an invalidated record, or is the input of an item without a result
 }
 
-// Get reads the newest version of a key, or the version of a ref such as findings/api@3, which a [Hit] has.
+// Get reads the newest version of a key. Given a ref such as findings/api@3, as in [Hit], it reads that version.
 // If there is none, the error is client.ErrNotFound.
 // Until an item has a result, its newest version is its input, and Entry.Warning says so.
 func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error) {
@@ -35,6 +35,7 @@ func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error
 	}
 	stored := got.GetEntry()
 	entry := Entry[T]{Ref: fmt.Sprint(stored.GetKey(), "@", stored.GetVersion()), Author: stored.GetAuthor(), Warning: marktext.Sentence(got.Mark)}
+	// If the key is an item and this is the version that was posted, the value is its input. The caller may expect a result.
 	if posted := got.Lease.GetPostedVersion(); posted > 0 && posted == stored.GetVersion() {
 		status := strings.ToLower(strings.TrimPrefix(got.Lease.Status().String(), "ITEM_STATUS_"))
 		warning := fmt.Sprintf("Get has read the input of %s, which is %s, and not a result; wait with Client().WaitForQueue, and read typed.Results", keyOrRef, status)
@@ -130,7 +131,7 @@ type Hit struct {
 
 	Snippet    string // the best passage; somebody else wrote it, so quote it before a model reads it
 	Score      float64
-	Warning    string // set if it was invalidated, or rests on something that was
+	Warning    string // set if the record is invalidated, or rests on an invalidated one
 	Superseded bool   // a later value or message has replaced it
 }
 

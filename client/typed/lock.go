@@ -13,7 +13,7 @@ import (
 
 // WithLock runs fn while no other caller, in this process or any other, has the lock of a name such as "deploy".
 // It waits in line until ctx ends. After 10 s it logs for whom it waits.
-// With the context of fn, a call for the same name, or for a path above or below it, returns client.ErrNotReady at once.
+// If fn passes its context to a WithLock for the same name, or a path above or below it, that call returns client.ErrNotReady at once.
 //
 // If the lock is lost, as in a long outage, the context of fn ends and WithLock returns client.ErrLost.
 func WithLock(ctx context.Context, b *Board, name string, fn func(context.Context) error) error {
@@ -21,7 +21,8 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 	if err := b.refuseNested(ctx, name, enclosing); err != nil {
 		return err
 	}
-	loop, err := b.board.OpenLoop(ctx, client.LoopOptions{Label: "lock"}) // the callers of one loop would share the lock
+	// A loop is a session on the board. Each call opens its own, because callers in the same loop would share the lock.
+	loop, err := b.board.OpenLoop(ctx, client.LoopOptions{Label: "lock"})
 	if err != nil {
 		return err
 	}
@@ -42,6 +43,7 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 		lock, _, err = loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
 	}
 	stopExplaining()
+	// keep detaches holding from ctx. It returns false if ctx has already ended.
 	if !keep() {
 		err = ctx.Err()
 	}
@@ -59,12 +61,13 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 	return err
 }
 
-// enclosingLocksKey finds in a context the calls of WithLock through which it has passed.
+// enclosingLocksKey is the context key for the locks that the enclosing calls of WithLock hold.
 type enclosingLocksKey struct{}
 
 type lockHolder struct{ board, loop string }
 
-// refuseNested asks the board, which knows what paths overlap and whether an enclosing lock has ended.
+// refuseNested returns an error if an enclosing call holds a lock that overlaps name.
+// It asks the board, which knows which paths overlap and whether an enclosing lock has ended.
 func (b *Board) refuseNested(ctx context.Context, name string, enclosing []lockHolder) error {
 	if len(enclosing) == 0 {
 		return nil

@@ -13,8 +13,8 @@ func notKept(what string, loss *roundtrip.Loss) error {
 	return fmt.Errorf("JSON does not keep all of %s: %w", what, loss)
 }
 
-// encodeValue also returns what the encoding leaves out. An answer from a model's SDK that encoding/json would garble
-// is stored as it was sent. Any other value keeps the form of encoding/json, on which its readers may rely.
+// encodeValue returns a value as JSON, and the part that the JSON leaves out, if there is one. If encoding/json would garble an answer
+// from a model's SDK, it returns the provider's JSON. Any other value keeps the form of encoding/json, on which readers may rely.
 func encodeValue[T any](what string, value T) ([]byte, *roundtrip.Loss, error) {
 	text, err := encode(what, value)
 	if err != nil {
@@ -43,7 +43,8 @@ func (b *Board) warnOnce(kind, text, item string) {
 	}
 }
 
-// decodeInput also looks for a field whose name in T differs from that in the input.
+// decodeInput decodes an item's input, and looks for a field that has one name in T and another in the input.
+// If strict is set, a certain mismatch is an error. Any other mismatch is logged.
 func decodeInput[T any](b *Board, key string, text []byte, strict bool) (T, error) {
 	input, err := decode[T]("the input", text)
 	if err != nil {

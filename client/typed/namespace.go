@@ -34,8 +34,8 @@ func undeclaredKey(err error) string {
 	return ""
 }
 
-// explainUndeclared returns err itself. If that refuses key for lack of a namespace, its hint now has the command that adds one.
-// An error about another key comes from the caller's function, and stays as it is.
+// explainUndeclared improves the hint of err in place, and returns err. If the board has refused key for lack of a namespace,
+// the new hint has the command that adds one. An error about another key comes from the caller's function, and stays as it is.
 func (b *Board) explainUndeclared(ctx context.Context, err error, key string, use keyUse) error {
 	refusal, ok := errors.AsType[*client.Error](err)
 	if ok && (key == "" || key == cmp.Or(refusal.Result.Key, refusal.Result.MalformedKey)) {
@@ -50,7 +50,7 @@ func (b *Board) explainUndeclared(ctx context.Context, err error, key string, us
 		advice = fmt.Sprintf("the items of a queue have keys below its name: post with typed.PostTo(ctx, board, %q, input), "+
 			"and give Work and Results the pattern %q", key, key+"/**") + firstDeclare(fix)
 	} else if !strings.Contains(key, "*") {
-		described, _, _ := b.board.Describe(ctx, client.ReadOptions{}) // without it, the advice covers only this key
+		described, _, _ := b.board.Describe(ctx, client.ReadOptions{}) // if this fails, the advice above stays
 		if namespaces := described.GetHead().GetSettings().GetNamespaces(); len(namespaces) > 0 {
 			advice, _ = nextstep.Of(nextstep.Call{Verb: use.verb, Namespaces: namespaces}, refusal.Result).Shell()
 		}
@@ -70,6 +70,7 @@ func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse
 	if r.Field != "key" || escaped || mend.Key(key) == key {
 		return
 	}
+	// The key is written in the style of another store, such as user:1. mend.Of reports whether it has found a key that would work.
 	if fix, cleared := mend.Of(ctx, b.board, mend.Call{Verb: mend.Verb(use.verb), Key: key, HasVersion: true}); cleared {
 		r.Hint, r.HintWording = b.onThisBoard(fmt.Sprintf("%s, so use %q%s", r.Hint, fix.Key, firstDeclare(fix))), nil
 	}

@@ -30,7 +30,7 @@ func Post[T any](ctx context.Context, b *Board, key string, input T) error {
 }
 
 // PostTo puts a new item into a queue such as "emails", and returns its key, which sorts by time. Two calls give two items.
-// But a job that runs again gets the keys of its earlier posts, and does not repeat them, if you pass the job's context.
+// In a job, pass the job's context. If the job runs again, it then gets the keys of its earlier posts, and does not repeat them.
 // A post belongs to a [Step] if the step's own goroutine makes it. [client.Board.PostTo] has the details, and takes options.
 func PostTo[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
 	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{})
@@ -51,8 +51,8 @@ func postTo[T any](ctx context.Context, b *Board, queue string, input T, item *b
 	return posted, nil
 }
 
-// PostAll posts any number of items. It leaves those that the board has as they are, so you can repeat it after an error.
-// If one of those has another input, it posts the rest and returns client.ErrExists.
+// PostAll posts any number of items. It does not change items that already exist, so you can repeat it after an error.
+// If an existing item has another input, PostAll posts the rest and returns client.ErrExists.
 func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 	return postAll(ctx, b, items, client.PostAllOptions{})
 }
@@ -84,7 +84,7 @@ type Result[T any] struct {
 	Key, Ref, Worker string
 
 	Value    T
-	Warnings []string // set if it was invalidated, was made from input that was partial or no longer stands, or from doubtful steps
+	Warnings []string // set if the result is invalidated, or was made from partial or outdated input, or from doubtful steps
 
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }

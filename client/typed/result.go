@@ -27,7 +27,7 @@ func PostAndWait[Out, In any](ctx context.Context, b *Board, queue string, input
 
 // WaitForResult waits until an item is done, through failed attempts and outages. It logs with slog why an item does not start,
 // and any reason to doubt the result. An item that is done without a result gives the zero value.
-// A job keeps its slot meanwhile, so use [WaitFor] there.
+// In a job, use [WaitFor] instead, which lets the worker run another job during the wait.
 //
 // The error is client.ErrWrongState if the item or a prerequisite is parked or cancelled, and client.ErrNotFound if the item
 // does not exist or is removed. If ctx ends first, the error wraps the context's, and the item stays in the queue.

@@ -14,12 +14,12 @@ import (
 // so that the worker can act on it; see [client.Lease.Step]. Inside fn, report the cost with job.Lease.Add.
 //
 // The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
-// unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and another one warns.
+// unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and any other worker warns.
 // A field with the tag json:"-" is left out without a warning. An unchanged answer from the SDK of OpenAI or Anthropic
-// is stored as the provider sent it, which its method RawJSON tells.
+// is stored as the provider sent it, which is the text that the answer's method RawJSON returns.
 func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
 	what := fmt.Sprintf("the result of the step %q", name)
-	var readBack *T // of a step that has run now
+	var readBack *T // the result as decoded from its JSON, if fn has just run and encodeStep has decoded it
 	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) {
 		value, err := fn()
 		if err != nil {

@@ -23,9 +23,9 @@ type Waited[T any] struct {
 	Items   []*wirepb.AwaitedRow // all of them, with their inputs and files
 }
 
-// WaitFor returns the results of other items, given as keys or patterns, and holds no slot until they have ended. Return its
-// error from your job. If that is client.ErrSuspended, the job later runs again from the top, and the call with this name
-// returns. So put the work before it into a [Step], and post the items with [PostChild] or [PostChildren].
+// WaitFor returns the results of other items, given as keys or patterns. Return its error from your job. While the items have not
+// ended, that error is client.ErrSuspended, and the worker is free for other jobs. The job later runs again from the top, and the call with
+// this name then returns the results. So put the work before it into a [Step], and post the items with [PostChild] or [PostChildren].
 //
 // A result that is lacking gives client.ErrWaitFailed, unless opts.Partial is set. That parks the item, as does a result
 // that does not fit T. [client.Lease.WaitFor] has the details.
@@ -58,7 +58,8 @@ func Sleep[In any](ctx context.Context, job *Job[In], name string, d time.Durati
 	return job.Lease.Sleep(ctx, name, d)
 }
 
-// PostChild is [PostTo] for an item that the job of ctx will wait for. Retention spares it until that job's item has ended.
+// PostChild is [PostTo] for an item that the calling job will wait for. Pass the job's context.
+// The board does not remove the finished child until the job's own item has ended.
 func PostChild[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
 	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{Child: true})
 	return posted.GetKey(), err
@@ -71,7 +72,8 @@ func Ask[T any](ctx context.Context, b *Board, queue, person string, question T)
 	return posted.GetKey(), err
 }
 
-// PostChildren is [PostAll] for such items, and returns their keys. A job that runs again may repeat it outside any step.
+// PostChildren is [PostAll] for items that the calling job will wait for, and returns their keys.
+// The call need not be inside a step, because a job that runs again may repeat it.
 func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys []string, err error) {
 	if err := postAll(ctx, b, items, client.PostAllOptions{Child: true}); err != nil {
 		return nil, err

@@ -24,8 +24,8 @@ const (
 	largestPage      = 1000
 )
 
-// explainWait logs what reason returns, unless that is "", whenever waited has reached b.quietWait, and at most once a minute.
-// It does not use OnError, because a wait is no error, and a program may stop at the first one.
+// explainWait logs the text that reason returns, once the duration that waited returns has reached b.quietWait. It logs at most once
+// a minute, and skips an empty text. It does not use WorkOptions.OnError, because a wait is no error, and a program may stop at any error.
 func (b *Board) explainWait(ctx context.Context, waited func() time.Duration, reason func(context.Context) string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var explaining sync.WaitGroup
@@ -76,7 +76,7 @@ func (a *activity) idleFor() time.Duration {
 	return time.Since(a.idleSince)
 }
 
-// describeHeldItem picks the item whose lease ends first, because a dead worker renews nothing.
+// describeHeldItem says for which held item a worker waits. It picks the lease that ends first, whose holder is the likeliest to have died.
 func (b *Board) describeHeldItem(ctx context.Context, pattern string) string {
 	held, _, err := b.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, Limit: largestPage}, client.ReadOptions{})
 	if err != nil || len(held.Leases) == 0 { // the worker itself reports an outage
@@ -112,7 +112,8 @@ func wholeSeconds(ms int64) time.Duration {
 	return max(time.Second, (time.Duration(ms) * time.Millisecond).Round(time.Second))
 }
 
-// countUnfinished serves only notes, so it gives 0 for a pattern that the board refuses or does not count in time.
+// countUnfinished counts the items that are neither done nor cancelled. Only warnings use the count, so it is 0 if the board refuses
+// the pattern or does not answer in time.
 func (b *Board) countUnfinished(ctx context.Context, pattern string) int {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -121,7 +122,7 @@ func (b *Board) countUnfinished(ctx context.Context, pattern string) int {
 	return int(counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked() + counts.GetParked())
 }
 
-// noteUnfinished warns, because a sum over some of the results looks like one over all.
+// noteUnfinished warns if some items are not done, because the caller could take a part of the results for all of them.
 func (b *Board) noteUnfinished(ctx context.Context, pattern string) {
 	if n := b.countUnfinished(ctx, pattern); n > 0 {
 		slog.Warn("raftboard: the results leave out the items that are not done; wait for the workers, and retry parked items",
@@ -129,7 +130,7 @@ func (b *Board) noteUnfinished(ctx context.Context, pattern string) {
 	}
 }
 
-// noteNearMiss tells a worker that ran no job of the unfinished items below its pattern.
+// noteNearMiss is for a worker that has run no job. It warns if unfinished items lie below the keys that the pattern matches.
 func (b *Board) noteNearMiss(ctx context.Context, pattern string) {
 	if strings.HasSuffix(pattern, "**") {
 		return

@@ -26,7 +26,7 @@ type Job[T any] struct {
 	Input    T
 	Attempt  int      // from 1
 	Needs    []string // the items that it needed; [Results] reads what they have made
-	Note     string   // of whoever retried it
+	Note     string   // the note that was given when the item was retried
 	Warnings []string // set if a part of its input is missing, outdated or invalidated
 	Dir      string   // has its files until the function returns, with those of prerequisites in needs/KEY; "" if there are none
 
@@ -35,8 +35,8 @@ type Job[T any] struct {
 
 // Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
 // Wrap it in client.Permanent to park the item, or in client.RetryAfter to postpone it. An input that does not fit In
-// parks the item, as does a result that is too large or cannot be encoded. Set opts.Strict, which also parks it if
-// JSON drops a part of the result, if In misnames a field of the input, or if a [Step] could give a wrong value.
+// parks the item, as does a result that is too large or cannot be encoded. Set opts.Strict, which also parks the item if
+// JSON drops a part of the result, if the type In misnames a field of the input, or if a [Step] could give a wrong value.
 //
 // With UntilEmpty, Work also waits for the items that other workers hold, and logs that after 10 s without a job.
 //
@@ -57,7 +57,8 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 	}
 	for opts.MaxAttempts == 0 && ctx.Err() == nil {
 		described, _, err := b.board.Describe(ctx, client.ReadOptions{})
-		if !isOutage(err) { // the first claim meets any other refusal too
+		// Only an outage is retried. Any other error is ignored here, because the first claim meets it too and reports it.
+		if !isOutage(err) {
 			opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
 			break
 		}
@@ -125,7 +126,9 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, st
 }
 
 func encodeResult[T any](lease *client.Lease, value T, strict bool) ([]byte, error) {
-	if strict { // the readers of another worker's results may rely on the form that encoding/json gives them
+	// A strict worker stores an answer from a model's SDK as the provider sent it. Other workers prefer the form of encoding/json,
+	// because the readers of their results may rely on that.
+	if strict {
 		if text := roundtrip.Original(value); text != nil {
 			return text, nil
 		}

@@ -30,7 +30,7 @@ text{font:13px system-ui,sans-serif;fill:#1f2328}.strong{font-weight:600}.note{f
 @media(prefers-color-scheme:dark){text{fill:#f0f6fc}.note{fill:#9198a1}.paper{fill:#0d1117}.grid{stroke:#3d444d}.ink{stroke:#f0f6fc}}
 </style>`
 
-// loadRows merges saved reports. A later row replaces an earlier one that it repeats, unless it has no figures.
+// loadRows merges saved reports. If two rows measured the same thing, the later one wins, unless it has no figures (Rounds is 0).
 func loadRows(paths []string) (rows []row, err error) {
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
@@ -69,7 +69,7 @@ func (r row) position() int {
 	return slices.IndexFunc(contests(), func(c contest) bool { return c.name() == r.Workload })
 }
 
-// speedup is the row's ratio and its range, turned so that more is always better for raftboard.
+// speedup returns the row's ratio and its range. A ratio of times is inverted, so that more is always better for raftboard.
 func (r row) speedup() (median, least, most float64) {
 	if r.timed() {
 		return 1 / r.RatioMedian, 1 / r.RatioMax, 1 / r.RatioMin
@@ -92,7 +92,7 @@ func (r row) label() string {
 	case watch:
 		return fmt.Sprintf("watch, %d watchers", r.Callers)
 	case wholeWorkers:
-		if r.Items > 0 { // a row without figures does not know them
+		if r.Items > 0 { // a row without figures does not record the number of items
 			return fmt.Sprintf("%d items, %d workers", r.Items, r.Callers)
 		}
 	case workCommand:

@@ -15,7 +15,7 @@ import (
 type natsCluster struct {
 	nodes       []*natsNode
 	connections int
-	places      int // how many were opened so far, which numbers their names
+	places      int // counts the buckets and queues that were opened for measurements, to give each its own name
 }
 
 type natsNode struct {
@@ -73,7 +73,7 @@ cluster { name: peerbench, listen: %q, routes: ["nats://%s", "nats://%s"] }
 	return c, nil
 }
 
-// checkSync makes sure that the server runs as the report will say that it did.
+// checkSync makes sure that the server's setting sync_always is as wanted, because the report states that setting.
 func (n *natsNode) checkSync(ctx context.Context, want bool) error {
 	var state struct {
 		Config struct {

@@ -48,8 +48,8 @@ func (p *natsPlace) makeQueue(ctx context.Context) ([]jetstream.Consumer, error)
 	return consumers, nil
 }
 
-// moveConsumer lets a server lead the consumer. A consumer elects a leader of its own, and anywhere but
-// at the stream's leader its messages would take another hop.
+// moveConsumer makes a server the leader of the consumer. A consumer elects its own leader. If that is not
+// the stream's leader too, every message takes one more hop.
 func (p *natsPlace) moveConsumer(ctx context.Context, to *natsNode) error {
 	return await(ctx, "the consumer did not move to "+to.name, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Second) // nobody answers during the election

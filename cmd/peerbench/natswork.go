@@ -21,7 +21,7 @@ type natsPlace struct {
 	callers int
 	value   []byte
 	admin   jetstream.JetStream
-	stream  string // its name, once work has made it
+	stream  string // the name of the stream, once the method work has created it
 	clients []jetstream.JetStream
 	stops   []func() // these stop the consumers that pull messages
 }
@@ -162,7 +162,7 @@ func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
 				o.revisions[n] = int64(revision)
 				return nil
 			}
-			// This code says that a write to the key is in flight, which can be the caller's own, already acknowledged.
+			// Only one refusal is retried. It says that a write to the key is in flight, which can be the caller's own, already acknowledged.
 			if refused, ok := errors.AsType[*jetstream.APIError](err); !ok || refused.ErrorCode != jetstream.JSErrCodeStreamWrongLastSequenceConstant {
 				return err
 			}
@@ -170,8 +170,8 @@ func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
 	}}, err
 }
 
-// puts is the workload during a failover. It uses all servers, because a client takes minutes to leave a
-// silent one. The measured pause in writes is then the cluster's, not the client's.
+// puts is the workload during a failover. It connects to all servers, because a client takes minutes to leave a server
+// that has gone silent. The measured pause in writes is then the cluster's, not the client's.
 func (p *natsPlace) puts(ctx context.Context) (bench.Work, error) {
 	buckets, err := p.makeBucket(ctx, false)
 	all := owners("", p.callers)

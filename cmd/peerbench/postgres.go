@@ -59,7 +59,7 @@ func hasPostgres(dir string) bool {
 }
 
 // postgresConfig makes a commit wait until two of three servers have synced it, as a commit of Raft does.
-// The log is large enough that no checkpoint is forced during a turn.
+// The write-ahead log is large enough that no checkpoint is forced during a measurement.
 const postgresConfig = `
 listen_addresses = '127.0.0.1'
 unix_socket_directories = ''
@@ -147,7 +147,8 @@ func startPostgres(ctx context.Context, bin, home string) (_ *postgresCluster, e
 	})
 }
 
-// postgresOwner returns nil unless this process is root, which Postgres refuses to be. It then hands home to the user nobody.
+// postgresOwner returns the user that the servers run as, or nil for this process's own. Postgres refuses to run as root,
+// so for root it returns the user nobody, and makes that user the owner of home.
 func postgresOwner(home string) (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -179,7 +180,7 @@ func (c *postgresCluster) exec(ctx context.Context, sql string) error {
 	})
 }
 
-// checkStandbys makes sure that commits wait for a standby, as the report will say that they did.
+// checkStandbys makes sure that the wanted number of standbys take part in commits, because the report states that they do.
 func (c *postgresCluster) checkStandbys(ctx context.Context, want int) error {
 	return c.admin(ctx, func(conn *pgx.Conn) error {
 		var got int
@@ -192,7 +193,7 @@ func (c *postgresCluster) checkStandbys(ctx context.Context, want int) error {
 	})
 }
 
-// pids include the servers' children, which do all the work.
+// pids returns the servers' processes and their children, because the children do all the work.
 func (c *postgresCluster) pids() (out []int) {
 	for _, n := range c.nodes {
 		if n.alive() {

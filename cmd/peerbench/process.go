@@ -47,14 +47,14 @@ func (p *process) start() error {
 		return err
 	}
 	p.cmd, p.ended = cmd, make(chan struct{})
-	go func() { // ends with the child, which kill ends at the latest
+	go func() { // this ends when the child exits, at the latest through p.kill
 		defer close(p.ended)
-		_ = cmd.Wait() // it is killed
+		_ = cmd.Wait() // an error is expected, because a signal ends the child
 	}()
 	return nil
 }
 
-// childEnv holds nothing that would configure a program.
+// childEnv returns a minimal environment, so that none of the user's variables configures a server.
 func childEnv() []string {
 	env := []string{"PATH=" + os.Getenv("PATH")}
 	// raftboard's nodes inherit the settings of Go's runtime, so the peers must too.
@@ -66,8 +66,8 @@ func childEnv() []string {
 	return env
 }
 
-// children lists the child processes of the main thread. If /proc does not list them, the benchmark takes
-// their CPU time for a disturbance by other programs.
+// children lists the child processes of the server's main thread. If /proc does not list them, it returns none, and the
+// benchmark counts their CPU time as a disturbance by other programs.
 func (p *process) children() (pids []int) {
 	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.cmd.Process.Pid))
 	for field := range strings.FieldsSeq(string(list)) {
@@ -113,7 +113,7 @@ func (p *process) fail(how fault, takesPart func(context.Context) error) (back f
 	}, err
 }
 
-// await repeats try until it succeeds.
+// await repeats try until it succeeds. If startWithin passes first, it returns an error that begins with the text otherwise.
 func await(ctx context.Context, otherwise string, try func(context.Context) error) error {
 	for deadline := time.Now().Add(startWithin); ; {
 		err := try(ctx)

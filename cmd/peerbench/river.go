@@ -18,8 +18,8 @@ import (
 	"raftboard/cmd/raftboard/bench"
 )
 
-// These are the settings of River's own benchmark, `river bench`. Its default cooldown of 100 ms would allow
-// only ten jobs a second for each worker.
+// These are the settings of River's own benchmark, `river bench`. The cooldown is the least time between two fetches of jobs.
+// River's default of 100 ms would allow only ten jobs a second for each worker.
 const (
 	riverCooldown     = 2 * time.Millisecond
 	riverPollInterval = 20 * time.Millisecond
@@ -31,7 +31,7 @@ type riverQueue struct {
 	*postgresCluster
 	connections int
 	cooldown    time.Duration
-	places      int // how many were opened so far, which numbers their names
+	places      int // counts the databases that were opened for measurements, to give each its own name
 }
 
 // riverPlace is the fresh database, with River's tables, on which one measurement runs.
@@ -49,7 +49,7 @@ func (q *riverQueue) open(ctx context.Context, callers int) (place, error) {
 		return nil, err
 	}
 	var err error
-	size := max(q.connections, 4) // pgx has no fewer by default
+	size := max(q.connections, 4) // the default pool of pgx has at least 4 connections
 	if p.pool, err = pgxpool.New(ctx, fmt.Sprintf("%s dbname=%s pool_min_conns=%d pool_max_conns=%[3]d", q.primary, p.database, size)); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (q *riverQueue) open(ctx context.Context, callers int) (place, error) {
 	return p, nil
 }
 
-// close drops the database, so that no vacuum of it runs during another system's turn.
+// close drops the database, so that no vacuum of it runs while another system is measured.
 func (p *riverPlace) close(ctx context.Context) error {
 	p.pool.Close()
 	return p.queue.exec(ctx, "DROP DATABASE "+p.database+" WITH (FORCE)")
@@ -120,7 +120,7 @@ func (p *riverPlace) runWorkers(ctx context.Context, items int, finished func())
 	if err != nil {
 		return err
 	}
-	// River drops the events that do not fit into the channel.
+	// The channel has room for every item, because River drops the events that do not fit.
 	events, unsubscribe := c.SubscribeConfig(&river.SubscribeConfig{ChanSize: items,
 		Kinds: []river.EventKind{river.EventKindJobCompleted, river.EventKindJobFailed, river.EventKindJobCancelled}})
 	defer unsubscribe()

@@ -24,7 +24,7 @@ const (
 	writeEvery = 10 * time.Millisecond
 
 	commonWords = "function returns value type file"
-	// The function words that raftboard drops are in capitals, so that SQLite can be spared them too.
+	// Raftboard ignores words such as "the" and "how". They are in capitals here, so that the query for SQLite can leave them out too.
 	questions = `WHEN DOES THE garbage collector scan A stack?
 HOW IS A certificate chain verified?
 WHY CAN A goroutine deadlock ON A channel?
@@ -39,7 +39,7 @@ IS IT safe TO copy A mutex?`
 type searcher interface {
 	// add stores n entries of the text, numbered from first. It may run while find does.
 	add(ctx context.Context, text corpus, first, n int) error
-	// find returns how many of the best hits it got with their snippets.
+	// find asks for the best hits with their snippets, and returns how many it got.
 	find(ctx context.Context, question string) (int, error)
 }
 
@@ -95,12 +95,12 @@ func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.
 	asked := make(chan struct{})
 	writer.Go(func() (err error) {
 		for n, due := r.o.entries, time.Now(); err == nil && !concurrent.Closed(asked); n, due = n+1, due.Add(writeEvery) {
-			time.Sleep(time.Until(due)) // unlike a ticker, it makes up for slow writes
+			time.Sleep(time.Until(due)) // unlike a ticker, this catches up after a slow write
 			err = p.add(ctx, r.text, n, 1)
 		}
 		return err
 	})
-	// Only whole passes count, so that every system gets the same mix of questions.
+	// ask returns the mean time of a question. It stops only at the end of the list, so that every system gets the same mix of questions.
 	ask := func(atLeast time.Duration, list ...string) time.Duration {
 		began, n := time.Now(), 0
 		for ; err == nil; n++ {

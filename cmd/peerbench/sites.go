@@ -36,7 +36,7 @@ func (s settings) runIsolated(ctx context.Context, home string, stdout io.Writer
 	return cmd.Run()
 }
 
-// measureFar repeats the chosen rows of set and get with --also-rtt between the nodes.
+// measureFar measures the workloads set and get again, if they were chosen, with the round-trip time of --also-rtt between the nodes.
 func (s settings) measureFar(ctx context.Context, home string) (rows []row, err error) {
 	var report bytes.Buffer
 	err = s.runIsolated(ctx, home, &report, "--rtt", s.alsoRTT.String(), "--also-rtt=0", "--chart=", "-o=json", "--workloads", strings.Join(s.farWorkloads(), ","))
@@ -55,10 +55,10 @@ func inNewNamespace() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 }
 
-// farSites makes three network namespaces that are rtt apart, and that last as long as this process. The callers
-// reach each without delay, so they are beside whichever node leads.
+// farSites makes three network namespaces, one for each node, with a round-trip time of rtt between them. They last as long as this
+// process. The benchmark's callers reach each node without delay, as if they ran beside whichever node leads.
 func farSites(rtt time.Duration) (site, error) {
-	const callers = 3 // their host comes after those of the nodes
+	const callers = 3 // the nodes are the hosts 0 to 2, and the callers run on host 3
 	network := wan.New(func(from, to int) wan.Shape {
 		if from == callers || to == callers {
 			return wan.Shape{}

@@ -38,7 +38,8 @@ func (p *sqlitePlace) add(_ context.Context, text corpus, first, n int) error {
 	for i := range n {
 		sql = fmt.Appendf(sql, "INSERT INTO entries VALUES('%s');\n", strings.ReplaceAll(text.entry(first+i), "'", "''"))
 	}
-	if sql = append(sql, "COMMIT;"...); first == 0 { // searches are fastest in one segment
+	// After the first, large load, the index is merged into one segment, in which searches are fastest.
+	if sql = append(sql, "COMMIT;"...); first == 0 {
 		sql = append(sql, "INSERT INTO entries(entries) VALUES('optimize'); PRAGMA wal_checkpoint(TRUNCATE);"...)
 	}
 	_, err := p.writer.run(string(sql))
@@ -46,8 +47,9 @@ func (p *sqlitePlace) add(_ context.Context, text corpus, first, n int) error {
 }
 
 func (p *sqlitePlace) find(_ context.Context, question string) (int, error) {
+	// A question has in capitals the words that raftboard ignores, so they are left out here too.
 	words := slices.DeleteFunc(strings.Fields(strings.TrimSuffix(question, "?")), func(w string) bool { return w == strings.ToUpper(w) })
-	// ORDER BY rank gives the same hits, but takes half as long again.
+	// ORDER BY rank would give the same hits, but takes 50% longer.
 	return p.reader.run(fmt.Sprintf("SELECT rowid, snippet(entries, 0, '', '', '…', 64) FROM entries('%s') ORDER BY bm25(entries) LIMIT %d;", strings.Join(words, " OR "), topHits))
 }
 

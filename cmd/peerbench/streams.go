@@ -21,7 +21,7 @@ const (
 	writesPerSample = 100
 )
 
-// streamMemory is a node's memory in MiB under event streams: at the first sample, and at most.
+// streamMemory is a node's memory in MiB while it serves event streams: the first sample, and the highest.
 type streamMemory struct{ first, peak float64 }
 
 // streams opens event streams at one node and writes for a minute. Every tenth stream asks for values

@@ -35,7 +35,8 @@ func (p boardPlace) runCommands(ctx context.Context, n int) (time.Duration, erro
 	return took, err
 }
 
-// xargs starts the same commands and stores nothing, so it shows what starting them costs. It has no nodes.
+// xargs is the baseline for `raftboard work`. It runs cat as often but stores nothing, so it shows what starting the commands costs.
+// It has no nodes.
 type xargs struct{ home string }
 
 type xargsPlace xargs
@@ -65,7 +66,7 @@ func timeCommand(cmd *exec.Cmd) (stdout []byte, took time.Duration, err error) {
 	began := time.Now()
 	stdout, err = cmd.Output()
 	if took = time.Since(began); err != nil {
-		const tail = 1000 // work prints a line for each item
+		const tail = 1000 // the error shows only this many bytes, because `raftboard work` prints a line for each item
 		err = fmt.Errorf("%s: %w\n%s", filepath.Base(cmd.Path), err, stderr.Bytes()[max(0, stderr.Len()-tail):])
 	}
 	return stdout, took, err

@@ -18,7 +18,8 @@ import (
 func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 	refused, byBoard := errors.AsType[*exitcode.Refused](err)
 	mendable := byBoard && mend.Applies(refused.Result)
-	own, byCommand := errors.AsType[*exitcode.Error](err) // and not by a child, whose status a command passes on
+	// An *exitcode.Error is the command's own. The exit status of a child process, which a command may pass on, is not one.
+	own, byCommand := errors.AsType[*exitcode.Error](err)
 	misused := byCommand && own.Status == exitcode.Usage
 	if a.g.Quiet || !mendable && !misused {
 		return false
@@ -43,9 +44,11 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 	if len(line.Notes) > 0 {
 		a.console.Warn("note: %s", strings.Join(line.Notes, "; "))
 	}
-	if _, advice := exitcode.Explain(err); works && !strings.HasSuffix(advice, corrected) { // the hint may have the line already
+	// The corrected line is not printed again if the error's own hint already ends with it.
+	if _, advice := exitcode.Explain(err); works && !strings.HasSuffix(advice, corrected) {
 		a.console.Warn("try: %s", corrected)
 	}
+	// Notes alone do not count as an answer if the line still has an unknown flag, which is what Stray holds.
 	return works || len(line.Notes) > 0 && line.Stray == ""
 }
 

@@ -3,5 +3,5 @@
 //	board := boardtest.New(t)
 //
 // The board is a real node inside the test's process, with the rules of a real cluster. It listens on free ports of the
-// loopback interface, ignores your saved login, and goes when the test ends. So tests that use it can run in parallel.
+// loopback interface, ignores your saved login, and stops when the test ends. So tests that use it can run in parallel.
 package boardtest

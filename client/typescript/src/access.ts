@@ -50,6 +50,7 @@ export class Access {
     let login = namedLogin(options);
     const hasChosen = login || (options.profile ?? setting("PROFILE")) !== undefined;
     const namesCluster = this.tls.servername || (urls && ca);
+    // The current profile applies if the caller has chosen no login, and has not given both a credential and a cluster.
     if (!hasChosen && !(hasCredential && namesCluster)) login = currentProfileFor(urls, ca);
     const overridesLogin = options.cacert && hasCredential;
     if (login && !trusts(login, ca) && !overridesLogin) {
@@ -86,7 +87,7 @@ export class Access {
     try {
       this.#load();
     } catch {
-      // The caller reports the refusal of the old files.
+      // The old token and certificates stay in use, and the caller reports the error that they have met.
     }
   }
 
@@ -101,7 +102,10 @@ export class Access {
     this.tls = { ...this.tls, ca, cert, key };
   }
 
-  /** A later login may give a profile's name to another cluster, and neither may get the other's token. */
+  /**
+   * Returns the IDs of the clusters whose profiles hold the token file and the authority's file. A later login may reuse a profile's name
+   * for another cluster. #load then sees these IDs change, so that neither cluster gets the other's token.
+   */
   #clustersOfFiles(): string {
     const folders = [this.#files.token, this.#files.ca].flatMap((file) => (file ? dirname(file) : []));
     return folders.map((folder) => savedIn(folder)?.cluster_id).join();
@@ -149,7 +153,7 @@ function namedLogin(options: ConnectOptions): Login | undefined {
   if (!text) return undefined;
   const login = parseLogin(text);
   try {
-    const saved = currentProfile(); // If it was made from this string, it knows the real URLs.
+    const saved = currentProfile(); // A profile that was made from this login string has the real URLs, which the string lacks.
     return saved?.token === login.token && saved.urls.length ? saved : login;
   } catch {
     return login; // The string works without a profile.
@@ -168,6 +172,7 @@ function currentProfileFor(urls?: URL[], cacert?: string): Login | undefined {
   if (!saved || !trusts(saved, cacert)) return undefined;
   const endpoints = setting("ENDPOINTS")?.split(/[\s,]+/);
   const elsewhere = urls?.every((url) => isLoopback(url) && !saved.urls.includes(url.origin));
+  // Given URLs point elsewhere if all are loopback addresses that the profile lacks. Without URLs, the gRPC endpoints decide.
   return (elsewhere ?? endpoints?.every((one) => !saved.endpoints.includes(one))) ? undefined : saved;
 }
 
@@ -176,7 +181,8 @@ function savedIn(folder: string): Answer | undefined {
   const file = join(folder, "profile.json");
   if (!existsSync(file)) return undefined;
   const saved = JSON.parse(read(file));
-  const pins = (setting("PROFILE_PIN") ?? "").split(",").map((pin) => pin.split("@")); // `raftboard work` sets this for its commands.
+  // `raftboard work` gives its jobs a list of PROFILE@CLUSTER, so that they notice if a profile has since been given to another cluster.
+  const pins = (setting("PROFILE_PIN") ?? "").split(",").map((pin) => pin.split("@"));
   if (pins.some(([name, cluster]) => name === basename(folder) && cluster && cluster !== saved.cluster_id)) {
     throw new Error(`${folder} no longer belongs to the worker's cluster: log in to it again`);
   }
@@ -208,7 +214,8 @@ function parseLogin(text: string): Login {
   if (body[0] !== 1) throw new Error("a newer raftboard made this login string: install the cluster's version of this package");
   const [token = "", addresses = ""] = body.toString("utf8", 33).split(" ");
   const endpoints = addresses.split(",");
-  // A string names only gRPC ports. The pin protects the token if something else has the usual HTTP port.
+  // A login string names only gRPC ports, so this guesses the usual HTTP port. If another server has that port, it lacks the pinned
+  // authority, and does not get the token.
   const urls = endpoints.filter((one) => one.endsWith(":8970")).map((one) => `https://${one.replace(/8970$/, "8972")}`);
   return { origin: "the login string", urls, endpoints, pins: [body.toString("hex", 1, 33)], token };
 }

@@ -41,7 +41,7 @@ import { Waits } from "./waits.js";
 
 const FILES_DELAY_MS = 10_000;
 const RUNNING_STEPS_MS = 60_000; // The least time for a failed job's steps to finish. The lease may be shorter than a call of a model.
-/** After a wait has ended a job, the job keeps its slot this long, so that its `finally` can free what the next job needs. */
+/** After a wait has suspended a job, the next job starts at most this much later, so that a `finally` can free what that job needs. */
 const UNWINDING_MS = 1000;
 const HAS_OUTPUTS = "the files in job.outputDir would be lost: write them after the last wait";
 
@@ -54,7 +54,10 @@ export type Slot = {
   number: number;
   /** The name under which the slot has opened its loop. */
   nonce: string;
-  /** The slot's session on the board. Slots share none, because the board takes overlapping failures in one loop for those of a batch. */
+  /**
+   * The ID of the slot's loop, which is its session on the board. Each slot has its own, because the board would treat overlapping
+   * failures in one loop as the failure of a batch.
+   */
   loop?: string;
   /** The lease of the slot's last attempt that exceeded its time limit. */
   overdue?: string;
@@ -63,7 +66,7 @@ export type Slot = {
 /** The answer to a claim, and when the claim was sent. The lease cannot have begun before that. */
 export type Granted = { grant: Answer; askedAt: number };
 
-/** Items with files go only to workers that say that they fetch them. */
+/** The board grants an item with files only if the claim has the first of these headers, which promises to fetch them. */
 export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
 
 /** The attempt whose job makes a call. */
@@ -84,7 +87,7 @@ function withOutputDir(members: Omit<Job<never>, "outputDir">, make: () => strin
 }
 
 export class Attempt {
-  /** The item that the completion has claimed. */
+  /** The next item, if the request that completed this one has also claimed one. */
   next: Granted | undefined;
   /** The job has called a tool. */
   wasAgent = false;
@@ -144,7 +147,10 @@ export class Attempt {
     return this.slot.nonce;
   }
 
-  /** A tool's answer tells what is new on the board. The jobs of one name share the board's read position, so each tracks its own. */
+  /**
+   * A tool's answer also tells what is new on the board. The board keeps only one read position for all jobs that run under one name,
+   * so each attempt tracks its own, and sends it as news_rev.
+   */
   async callTool(path: string, call: Call): Promise<Answer> {
     const { session } = this.lease;
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
@@ -186,6 +192,7 @@ export class Attempt {
       this.waits.warnOfUnreadAnswers();
       return "done";
     } catch (error) {
+      // A wait that is still on its way may suspend the item during close(). So this notes first whether a wait has ended the job.
       const wasEndedByWait = this.waits.ending;
       this.#steps.close();
       await this.waits.close();
@@ -320,15 +327,16 @@ export class Attempt {
     }
   }
 
-  /** The board itself ends an attempt at its time limit, so the worker knows only the longest pause. */
+  /** Says when an attempt that exceeded its time limit is repeated. The board ends such an attempt itself, so only a bound is known. */
   #outlookIfOverdue(): string {
     if (!this.options.retryForMs || this.lease.cause !== "time_limit") return "";
     return `; it is tried again after at most ${pauseAfter(this.lease.grant.attempt) / 1000} s, unless it is now parked`;
   }
 
-  /** Tells the board of a failure that waiting does not cure. "check" means that the job's finished work was refused. */
+  /** Classifies a failure that waiting does not cure, for the board. "check" means that the job's finished work was refused. */
   #kindOf(error: unknown): "crash" | "check" | undefined {
-    if (this.journal.hasRefusedCount) return "crash"; // Every try would pay for something that no budget knows of.
+    // job.count has refused a cost, so the job has paid for something that no budget knows of. Every further try would do the same.
+    if (this.journal.hasRefusedCount) return "crash";
     return this.lease.rejections.has(error) ? "check" : undefined;
   }
 
@@ -367,6 +375,7 @@ export class Attempt {
       report?.delivered();
       return answer;
     } catch (error) {
+      // An older node refuses the report's member `rising`. Once that refusal is noted, the next report leaves the member out.
       if (report?.json.rising && this.journal.reporter.risingRefusal.note(error)) return this.#end(route, body, plain);
       if ((body.kind || body.disk_limit) && lacks("failureKinds", error)) {
         const belowLevel6 = { kind: undefined, disk_limit: undefined };
@@ -385,7 +394,8 @@ export class Attempt {
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
     const report = this.journal.lastReport()?.json;
-    const body = { refund: true, report: report && { ...report, rising: undefined } }; // Any node must take it at the first try.
+    // There is no time for a second try, so the report leaves out `rising`, which an older node would refuse.
+    const body = { refund: true, report: report && { ...report, rising: undefined } };
     await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...BEST_EFFORT, body }).finally(() => this.close());
   }
 

@@ -7,7 +7,8 @@ import type { Answer, Item } from "./types.js";
 const BATCH_ITEMS = 256;
 const BATCH_NEEDS = 4096;
 const BATCH_BYTES = 256 << 10;
-const CACHED_BYTES = 32 << 20; // Later rows are encoded again when they are sent, so that a long list is not in memory twice.
+// Only this many bytes of encoded rows are kept. Later rows are encoded again when they are sent, so a long list is not in memory twice.
+const CACHED_BYTES = 32 << 20;
 
 type Part = { rows: Answer[]; offset: number; bytes: number; needs: number };
 
@@ -32,7 +33,8 @@ export function itemJson({ delayMs, assignee, needs, after, ...same }: Partial<I
 /** Returns the bodies of the requests. The list's hash lets the board resume an interrupted run. */
 export function batches(list: Iterable<Item>): Answer[] {
   const items = ordered(list);
-  // The board needs this count, or its setting keep_done could remove a done item before a later request posts its dependents.
+  // Each item tells the board how many others depend on it. Otherwise the setting keep_done could remove a done item before a later
+  // request posts its dependents.
   const dependents = new Map<string, number>();
   for (const key of items.flatMap(prerequisites)) dependents.set(key, (dependents.get(key) ?? 0) + 1);
   const hash = createHash("sha256");
@@ -74,7 +76,7 @@ function ordered(items: Iterable<Item>): Item[] {
     return keys.filter((key) => pattern.test(key) && !listed.get(key)?.after?.includes(name));
   };
   const [placed, entered] = [new Set<string>(), new Set<string>()];
-  const path = [{ name: "", rest: keys.values() }]; // A chain may be too long for recursion.
+  const path = [{ name: "", rest: keys.values() }]; // This stack replaces recursion, for which a chain of prerequisites may be too long.
   for (let top = path.at(-1); top; top = path.at(-1)) {
     const { done, value: name } = top.rest.next();
     if (done) {

@@ -61,7 +61,10 @@ function checkText(argument: unknown, example: string): void {
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
-  /** For each postTo of a job whose outcome is unknown, its name from `nameCall` by its idempotency key. A repeat must send that name. */
+  /**
+   * The calls of postTo in a job whose outcome is unknown. It maps the idempotency key of each to the name that `nameCall` gave the call,
+   * because a repeat must send the same name.
+   */
   readonly #callsInDoubt = new Map<string | undefined, string>();
   /** `raftboard work` has started this process as a job. */
   readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
@@ -172,7 +175,7 @@ export class Board {
   /** Deletes a key, and tells whether it existed. A shared key needs the version that you read in `ifVersion`. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
     checkText(key, 'delete("draft", { ifVersion: 1 })');
-    if (!key.includes("*")) refuseUnknownOptions("delete", options); // The refusal of a pattern says more.
+    if (!key.includes("*")) refuseUnknownOptions("delete", options); // For a pattern, the board's refusal is the more useful error.
     const { ifVersion, lease, signal, idempotencyKey } = options;
     try {
       await this.#send("DELETE", `keys/${key}`, { query: { if_version: ifVersion, lease }, signal, idempotencyKey });
@@ -229,8 +232,8 @@ export class Board {
   }
 
   /**
-   * A retry runs within the turn of its first try. If that try has gone ahead without a turn, the retry waits for one,
-   * because the callers that take turns would otherwise always beat it.
+   * `inTurn` lets the callers of this process change a key one at a time, but lets all go ahead if that takes too long.
+   * A retry keeps the turn of its first try. If that try had no turn, the retry waits for one, or those who have turns would always win.
    */
   #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
@@ -243,7 +246,7 @@ export class Board {
       } catch (error) {
         if (!hasCode(error, "conflict")) throw error;
         if (attempts > MUTATE_RETRIES) {
-          // The report's error could say that a write is in doubt, although the value has certainly not been written.
+          // A failed report only warns. Its error could say that a write is in doubt, although the value was certainly not written.
           await this.#send("POST", `report-conflict/${key}`, { body: { version: error.details.version, attempts } }).catch((cause) =>
             this.#session.warnSeldom("conflict", `the board has not recorded the conflict on ${key}: ${cause}`),
           );
@@ -544,11 +547,12 @@ export class Board {
 
   #send<T>(method: string, path: string, call: Call): Promise<T> {
     const waits = method === "GET" ? undefined : this.#waits();
-    if (waits?.ending) return waits.refuse(); // A `catch` that takes the suspension for a failure must not record that.
+    // A suspended job must not write. Its `catch` may have taken the suspension for a failure, and would record that.
+    if (waits?.ending) return waits.refuse();
     return this.#session.send(method, path, { ...call, headers: { ...this.#origin(), ...call.headers } }) as Promise<T>;
   }
 
-  /** The incarnation tells apart the boards of two clusters that have the same name. */
+  /** Whether this client uses that board. The incarnation, a board's identity, tells apart boards of the same name on two clusters. */
   #isOn(board: string, incarnation?: string): boolean {
     return board === this.#session.board && (!incarnation || incarnation === (this.#session.incarnation ?? incarnation));
   }

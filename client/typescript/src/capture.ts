@@ -11,7 +11,7 @@ import { secretsIn } from "./masking.js";
 import type { Answer } from "./types.js";
 
 const SHARED_TEXT_LENGTH = 64; // A text of this length is stored once, however many getters return it.
-const MAX_GETTER_DEPTH = 2; // A getter such as a vector's `negated` makes new objects without end.
+const MAX_GETTER_DEPTH = 2; // Without a limit, a getter such as a vector's `negated` would yield new objects without end.
 const PUBLIC_IDS = ["_request_id", "_workspace_id"]; // The SDKs of OpenAI and Anthropic declare these, but do not enumerate them.
 const HIDDEN = "the object hides it from JSON";
 
@@ -36,7 +36,8 @@ export class Capture {
   /** Throws the code bad_encoding if JSON cannot hold the result. */
   constructor(result: unknown) {
     this.encoded = new Encoded(encode(this.#copy(result, [], 0, []), "step.value"));
-    this.value = decode(`[${this.encoded.text}]`)[0]; // `decode` finds no bigint at the very start of a text.
+    // The brackets are needed because `decode` misses a bigint at the very start of a text.
+    this.value = decode(`[${this.encoded.text}]`)[0];
     for (const found of this.#found) this.#addMembers(found); // The list grows by what the getters return.
     this.members = this.#members.length ? (decode(encode(this.#members)) as Member[]) : [];
   }
@@ -53,7 +54,8 @@ export class Capture {
     }
     if (typeof value === "string" && value.length >= SHARED_TEXT_LENGTH && !same) this.#places.set(value, path);
     if (!isObject(value) || parents.includes(value) || parents.length > MAX_DEPTH) return value;
-    if (isStream(value)) encode(value, spell("step.value", path)); // Only the original shows that a refusal is about a stream.
+    // This makes `encode` refuse the stream itself. On a copy, it could not tell that this is a stream, and would give the wrong advice.
+    if (isStream(value)) encode(value, spell("step.value", path));
     const prototype = Object.getPrototypeOf(value);
     if (![null, Object.prototype, Array.prototype].includes(prototype)) this.classes.set(prototype, path);
     const json = jsonOf(value, parents.at(-1));
@@ -87,7 +89,7 @@ export class Capture {
         this.#members.push({ ...place, lost: (error as Error).message.slice(0, 200).toWellFormed() });
       }
     }
-    // Any other method fails when the job calls it, but this one would give "[object Object]".
+    // A lost method throws when the job calls it. But a lost toString would silently give "[object Object]", so it is recorded as lost.
     const printsItself = !Array.isArray(object) && !own.includes("toString") && hasOwnText(object);
     if (printsItself) this.#members.push({ at: [...path, "toString"], lost: "it is a method" });
   }
@@ -136,7 +138,8 @@ export class Capture {
         throw new Error("its getter throws, or reads a private field");
       }
     };
-    if (Object.hasOwn(object, name)) throw new Error(HIDDEN); // A getter that no class shares can read the variables around it.
+    // A getter on the object itself, rather than on its class, may be a closure over secrets, which no copy would leave out.
+    if (Object.hasOwn(object, name)) throw new Error(HIDDEN);
     let readsData = false;
     const copy = this.#publicCopy(object) as object;
     const get = (target: object, key: PropertyKey, receiver: unknown) => {
@@ -174,7 +177,7 @@ export class Capture {
 
 function jsonOf(object: Answer, parent?: unknown): Answer {
   if (hasToJson(object)) return object.toJSON();
-  // The Vercel AI SDK records the error of a tool in an answer that has succeeded, which must not be thrown away.
+  // The Vercel AI SDK puts a tool's Error into an answer that has succeeded. `encode` would refuse an Error, and so the whole answer.
   const isErrorOfTool = object instanceof Error && isObject(parent) && "toolCallId" in parent;
   return isErrorOfTool ? { name: object.name, message: object.message } : object;
 }

@@ -21,6 +21,7 @@ export async function warnOfKeysBelow(session: Session, pattern: string, signal?
 
 export async function deleteMatching(send: Send, pattern: string, signal?: AbortSignal): Promise<number> {
   let deleted = 0;
+  // The keys that could not be deleted, each with the reason.
   const spared = new Map<string, string>();
 
   const remove = async (rows: Listed[]): Promise<void> => {
@@ -30,13 +31,14 @@ export async function deleteMatching(send: Send, pattern: string, signal?: Abort
       deleted += rows.length;
     } catch (error) {
       if (!hasCode(error, ...OF_ONE_KEY)) throw error;
+      // One refused key fails the whole transaction, so each of its keys is tried alone.
       if (rows.length > 1) return allEnded(rows.map((row) => remove([row])));
       if (error.code === "not_found") return;
       for (const { key } of rows) spared.set(key, error.code === "conflict" ? "it changed after it was listed" : error.details.message);
     }
   };
 
-  // A prerequisite can go only after the items that need it, so the rest is tried again in reverse.
+  // An item can be deleted only after the items that need it. So the refused keys are tried again in reverse order while that helps.
   let rest = await listVersions(send, pattern, signal);
   try {
     while (rest.length) {
@@ -57,7 +59,7 @@ export async function deleteMatching(send: Send, pattern: string, signal?: Abort
   throw failure("conflict", message, hint, { deleted, spared: Object.fromEntries(spared) });
 }
 
-/** Listing everything first spares a key that is written while the earlier ones are deleted. */
+/** Lists all keys before any is deleted. A key that is written during the deletion then has a newer version, and stays. */
 async function listVersions(send: Send, pattern: string, signal?: AbortSignal): Promise<Listed[]> {
   const listed: Listed[] = [];
   let cursor: string | undefined;
@@ -73,7 +75,7 @@ function chunks<T>(list: T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(list.length / size) }, (_, i) => list.slice(i * size, (i + 1) * size));
 }
 
-/** No delete may still be on its way when the caller gets an error. */
+/** Like Promise.all, but it throws only when all tasks have ended. No delete may still be on its way when the caller gets an error. */
 async function allEnded(tasks: Promise<void>[]): Promise<void> {
   await Promise.allSettled(tasks);
   await Promise.all(tasks);

@@ -51,7 +51,8 @@ export class Dialer {
       void direct.open().then((connected) => {
         if (connected) return resolve("direct");
         if (direct.discarded) return;
-        // A node that was reached directly has most likely stopped, and a hung proxy must not delay the failover.
+        // Ask the proxy now, unless the server was the wrong one, or the node was last reached directly. In that case the node has
+        // most likely stopped, and a proxy that hangs must not delay the failover.
         if (this.lastWay !== "direct" && !direct.metWrongServer) return askProxy();
         this.lastWay = undefined;
         reject(direct.error);
@@ -59,7 +60,7 @@ export class Dialer {
     }).finally(() => clearTimeout(timer));
   }
 
-  /** The short head start needs a verified certificate, which keeps a proxy that answers in the node's place from winning. */
+  /** The head start is short only if the certificate is verified. Otherwise a proxy that answers in the node's place could win. */
   #headStartMs({ rejectUnauthorized }: DialOptions): number {
     if (this.lastWay === "proxy") return 0;
     const verifies = this.secure && rejectUnauthorized;

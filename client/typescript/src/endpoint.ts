@@ -1,4 +1,5 @@
-// One exchange with one node. It uses node:http, because fetch takes no authority of its own and hides whether a request was sent.
+// One exchange with one node. It uses node:http, because fetch cannot be given a certificate authority, and hides whether a request
+// was sent. A timer, the watchdog, aborts a request whose node has fallen silent.
 import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
@@ -33,7 +34,10 @@ export class WrongServer extends Error {}
 export class Silence extends Error {}
 
 const MAX_UNVERIFIED_BYTES = 1 << 20;
-/** How often the watchdog lets a timeout pass because the event loop was blocked. Even a new TLS connection needs fewer iterations. */
+/**
+ * How often the watchdog ignores a timeout because the event loop was blocked. A request advances by one iteration of the event loop
+ * between two blocks, and even one on a new TLS connection needs fewer iterations than this.
+ */
 const MAX_BLOCKED_SPELLS = 8;
 
 export class Endpoint {
@@ -44,7 +48,7 @@ export class Endpoint {
   /** This is set if a proxy applies to this node. */
   readonly dialer: Dialer | undefined;
   readonly #transport: typeof http | typeof https;
-  /** Node.js copies the options of each request several times, and a URL would bring many more. */
+  /** The parts of `url` that a request needs. Node.js copies a request's options several times, and a whole URL would add many more. */
   readonly #address: http.RequestOptions;
   readonly #agent: http.Agent;
   #probe: Promise<unknown> | undefined;
@@ -160,7 +164,7 @@ export class Endpoint {
     if (exchange.inBackground) watchdog.unref();
     request.on("socket", (socket) => {
       if (exchange.inBackground) socket.unref();
-      // Another cluster can take over the address only after the node's connections have closed.
+      // Another cluster can take over the address only after the node's connections have closed. So the ID is checked again then.
       if (!request.reusedSocket) socket.once("close", this.#forgetCluster);
     });
 

@@ -41,7 +41,7 @@ export class WaitFailed extends Permanent {
   }
 }
 
-/** The names of the waits that have thrown these errors. */
+/** Maps the error of a failed wait to the name of that wait. */
 export const failedWaits = new WeakMap<object, string>();
 
 /** Finds the failed wait among an error's causes. The board needs its name, so that a retry of the item repeats that wait. */

@@ -26,7 +26,10 @@ export async function fetchInputs(session: Session, item: string, directory: str
   } while (after);
 }
 
-/** Somebody else has chosen the names, so a file replaces nothing and follows no link. It appears only when it is whole. */
+/**
+ * Saves the files of a record in a directory, and returns their paths. Somebody else has chosen their names, so this replaces no file
+ * and follows no link. A file appears only when it is whole.
+ */
 export async function saveFiles(session: Session, ref: string, directory: string, signal?: AbortSignal): Promise<string[]> {
   const [row] = (await session.send("GET", "attachments", { query: { ref }, signal })).rows;
   const names = new NameSet(directory);
@@ -71,7 +74,8 @@ export function pathIn(directory: string, name: string): string {
 
 async function download(session: Session, ref: string, file: Attachment, path: string, signal?: AbortSignal): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
-  const opened = await open(path, "wx", file.executable ? 0o700 : 0o600); // "wx" refuses a second name for the same file.
+  // "wx" fails if the path exists, as it does if the disk treats two of the names as one.
+  const opened = await open(path, "wx", file.executable ? 0o700 : 0o600);
   const hash = createHash("sha256");
   try {
     for (let offset = 0; offset < file.size; offset += PIECE_BYTES) {

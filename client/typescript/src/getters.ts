@@ -9,11 +9,11 @@ export type Path = string[];
  */
 export type Member = {
   at: Path;
-  /** It is a getter that no toJSON has chosen to leave out. */
+  /** The member is a getter, and its object has no toJSON that would leave it out on purpose. */
   getter?: true;
 } & ({ value: unknown } | { same: Path } | { lost: string });
 
-/** The members that `restore` has added to each object, which a job may pass on to another step or return. */
+/** The members that `restore` has added to each object. A job may return such an object, or pass it on to another step. */
 const restored = new WeakMap<object, Map<string, Member>>();
 
 export const isObject = (value: unknown): value is Answer => typeof value === "object" && value !== null;

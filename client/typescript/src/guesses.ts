@@ -85,7 +85,10 @@ export function withWarning<T extends object>(target: T, name: PropertyKey, warn
   return withHidden(target, Object.defineProperty({}, name, { get: () => void warn(), set, configurable: true }));
 }
 
-/** Unlike a listing, the results have no `then`: an async function of a 0.5.0 program that returns them would wait for every row. */
+/**
+ * Warns a program that takes the results for an array. Unlike the rows of board.list, they cannot be awaited. If they had a `then`,
+ * an async function that returns them, as programs written for 0.5.0 do, would wait for every row.
+ */
 export function guidedResults<Row>(session: Session, pattern: string, rows: AsyncGenerator<Row>): AsyncGenerator<Row> {
   const advice = `the results are not an array: write \`const rows = []; for await (const row of board.results("${pattern}")) rows.push(row)\``;
   for (const name of [Symbol.iterator, 0, "length", "toJSON", ...ARRAY_METHODS]) {

@@ -6,7 +6,7 @@ import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
 
-/** The example only names a function. A working one would complete real items if somebody pasted it. */
+/** The example has a placeholder for the job's function. With a working function, it would complete real items if somebody pasted it. */
 export const exampleWorker = (pattern: string) => `board.work("${pattern}", yourFunction)`;
 
 const HASH_OF_URL = 'createHash("sha256").update(url).digest("hex").slice(0, 32)';

@@ -1,5 +1,5 @@
 // board.waitFor and board.sleep in a program that `raftboard work` has started, which inherits its job through the environment.
-// That command renews the lease, and learns from the board that the item waits. So this process only has to exit.
+// `raftboard work` renews the lease, and learns from the board that the item waits. So this process only has to exit.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { setting } from "./access.js";
@@ -54,7 +54,8 @@ function create(session: Session): Waits {
 async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
   const { session, grant } = lease;
   console.error(String(error));
-  if (!grant.lease) process.exit(1); // A batch has no lease of its own, and its worker takes the last line for the reason.
+  // A job that runs a batch has no single lease to fail. Its worker fails the items, with the last line of output as the reason.
+  if (!grant.lease) process.exit(1);
   const reason = new Journal(grant.lease, new Reporter(session)).line(String(error));
   const body = { park: true, reason, failed_wait: failedWaitOf(error) };
   await lease.send("POST", "fail", { body }).catch((cause) => session.warn(`the item was not parked: ${cause}`));

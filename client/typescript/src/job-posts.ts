@@ -9,7 +9,7 @@ import type { Session } from "./session.js";
 import { currentStep } from "./steps.js";
 import type { Answer, AskOption, Attachment, ChildOption } from "./types.js";
 
-/** By lease, how often its attempt has made each call. */
+/** For each lease, how often its attempt has made each call. The inner map is keyed by the call's hash. */
 const repeats = new Map<string, Map<string, number>>();
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
@@ -34,7 +34,7 @@ export function asChildIfAsking<Options extends AskOption & ChildOption>(options
   return { ...options, child: true };
 }
 
-/** The members of a post of children. They name the enclosing step, because later runs of the job skip a post inside a stored step. */
+/** The members that mark a post as one of children. They name the enclosing step, because later runs skip a post inside a stored step. */
 export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
 
 /** The name is a hash of the item and its step, and the number of equal calls so far. A later attempt arrives at the same names. */

@@ -69,7 +69,8 @@ export class Journal {
     if (!/^[\w.-]{1,32}$/.test(name)) {
       const problem = `${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`;
       if (amount !== undefined) throw new RangeError(problem);
-      this.reporter.session.warnSeldom("count", `nothing was counted, because ${problem}`); // Such a job succeeds in 0.5.0.
+      // Without an amount, a bad name only warns, because 0.5.0 lets such a job succeed.
+      this.reporter.session.warnSeldom("count", `nothing was counted, because ${problem}`);
     }
     if (amount === undefined) return;
     const total = (this.counts.get(name) ?? 0) + Number(amount);
@@ -82,7 +83,7 @@ export class Journal {
     this.#changed();
   }
 
-  /** The board never lowers a total that is `rising`, so requests may overtake each other. */
+  /** Returns the counts for a report. The board never lowers a count that `rising` lists, so reports may arrive in any order. */
   #totals(): Answer {
     const rising = this.counts.size && !this.reporter.risingRefusal.isRecent ? [...this.counts.keys()] : undefined;
     return { counts: Object.fromEntries(this.counts), rising };
@@ -94,7 +95,8 @@ export class Journal {
     try {
       return await commit(additions > this.#additionsSent ? this.#totals() : undefined);
     } finally {
-      if (this.#additions > additions) this.#changed(); // Below feature level 6, the commit may have put older totals back.
+      // If the job has counted more meanwhile, report again. Below feature level 6, the commit may have overwritten the newer totals.
+      if (this.#additions > additions) this.#changed();
     }
   }
 
@@ -156,6 +158,7 @@ export class Reporter {
       for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
     } catch (error) {
       if (isTransient(error) || call.signal?.aborted) return false;
+      // An older node refuses the member `rising`. Once that refusal is noted, the reports leave the member out.
       if (reports.some(({ json }) => json.rising) && this.risingRefusal.note(error)) return this.send(call);
       refused(error);
     }

@@ -5,7 +5,7 @@ import type { Answer } from "./types.js";
 
 export const MAX_DEPTH = 1000;
 
-/** What `encode` has returned, for a larger value that need not encode it again. */
+/** Wraps a text that `encode` has returned. Inside a larger value, `encode` inserts that text as it is. */
 export class Encoded {
   constructor(readonly text: string) {}
 }
@@ -81,7 +81,8 @@ function hasLargeNumber(parsed: unknown): boolean {
 export function decode(text: string): Answer {
   const parsed = JSON.parse(text);
   if (!hasLargeNumber(parsed) || !/[:,[\s]-?\d{16}/.test(text)) return parsed;
-  const mark = randomUUID(); // A reviver of Node 20 does not get a number's digits, so they pass as a marked string.
+  // In Node 20, a reviver does not get a number's digits. So each large integer first becomes a string with this prefix.
+  const mark = randomUUID();
   const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
     /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token,
   );

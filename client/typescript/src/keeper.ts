@@ -8,7 +8,7 @@ import { KEEPER_THREAD } from "./keeper-thread.js";
 import type { Session } from "./session.js";
 import { now } from "./time.js";
 
-const SHORTEST_ADAPTED_TTL_MS = 10_000; // After quick items, the board shortens new leases down to this.
+const SHORTEST_ADAPTED_TTL_MS = 10_000; // If a queue's items finish quickly, the board shortens their leases, but not below this.
 const PULSES_PER_TTL = 20;
 
 /** All workers of a process share the thread. */

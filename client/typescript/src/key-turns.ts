@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isTransient } from "./errors.js";
 
-/** When a line has stood still for so long, all who wait go ahead. A turn only avoids conflicts, so that is safe. */
+/** If the turn does not pass on for this long, all who wait go ahead. That is safe, because turns only serve to avoid conflicts. */
 const STANDSTILL_MS = 5000;
 
 interface Line {

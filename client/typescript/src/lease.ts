@@ -10,7 +10,10 @@ const MAX_IN_FLIGHT = 16; // A job may start thousands of steps at once.
 export class Lease {
   /** Tells the job to stop. */
   readonly job = new AbortController();
-  /** Why the lease has ended. Expiry by this client's clock does not set it, because after an outage the board still takes a result. */
+  /**
+   * Why the lease has ended. It stays unset if the lease has expired only by this client's clock, because after an outage the board may
+   * still take a result.
+   */
   loss: RaftboardError | undefined;
   /** A request has waited in vain for the cluster, or for room on a full board. */
   gaveUp = false;
@@ -24,6 +27,7 @@ export class Lease {
 
   /**
    * `draining` aborts when the worker begins to stop.
+   * `waitsForRoom` makes requests wait while the board or its attachment store is full. Otherwise they stop the worker.
    * `threadRenewedAt` tells when the thread of keeper.ts, which stands in for a blocked event loop, sent its last renewal.
    */
   constructor(
@@ -41,13 +45,13 @@ export class Lease {
     const { time_limit_in_ms: limitMs = Infinity, ttl_ms: ttlMs } = this.grant;
     this.#schedule("limit", now() + limitMs, () => this.endedBy("time_limit"));
     if (now() - askedAt < ttlMs / 3) this.#renewed(askedAt);
-    // After a wait or a retry, the age of the grant is unknown.
+    // If the answer was slow, as after a wait or a retry, the age of the lease is unknown. So it is renewed before the job begins.
     while (now() >= this.#expiresAt && !this.#over && !this.draining.aborted) await this.#renew();
   }
 
   #schedule(timer: "renewal" | "expiry" | "limit", at: number, task: () => void): void {
     clearTimeout(this.#timers[timer]);
-    // Only a time limit can be too far off for a timer, and the worker hears of that from the board.
+    // A timer can wait at most 2 ** 31 - 1 ms. Only a time limit can be further off, and the board tells the worker when that has passed.
     if (!this.#over && at - now() < 2 ** 31 - 1) this.#timers[timer] = setTimeout(task, Math.max(at - now(), 0));
   }
 
@@ -105,7 +109,7 @@ export class Lease {
   lose(error: RaftboardError): void {
     this.loss ??= error;
     this.stop();
-    // A model that has ended the item with a tool may still finish its answer.
+    // The job's model can end the item by calling a tool. The job is then not aborted, so that the model can finish its answer.
     const endedByModel = !this.grant.lock && ["completed", "failed", "released"].includes(this.cause);
     if (!endedByModel) this.job.abort(error);
   }

@@ -16,8 +16,8 @@ const QUIET_MS = 1000;
 const ALL_AT_ONCE = "lock all the paths in one call, as in board.lock([a, b], …)";
 
 /**
- * A loop is the session on the board that holds a lock. Nested locks share one, so that the board can see a deadlock,
- * and lets an inner lock pass the callers that wait for the outer lock.
+ * A loop is the session on the board that holds a lock. Nested locks share one. The board can then see a deadlock,
+ * and it lets an inner lock go ahead of the callers that wait for the outer lock.
  */
 type Loop = { id?: string; users: number };
 
@@ -186,7 +186,7 @@ export class Lock {
       await this.session.send("POST", `locks/${grant.lock}/heartbeat`, { idempotencyKey: "" });
     } catch (error) {
       if (isLeaseLost(error) || hasCode(error, "loop_ended", "not_found", "reset")) throw this.#loss(error.details.message);
-      // To throw would make the caller repeat work that was done in time.
+      // This only warns, because an error would make the caller repeat work that was done in time.
       this.session.warn(`the board could not confirm that ${this.#name} was held to the end: ${error}`);
     }
   }

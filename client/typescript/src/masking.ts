@@ -40,7 +40,10 @@ function jsonStrings(text: string): string[] {
   });
 }
 
-/** Finds all secrets first, because replacing one would hide another that overlaps it. It removes color codes, which could split one. */
+/**
+ * Replaces each secret in a text with ***. It finds all of them first, because replacing one would hide another that overlaps it.
+ * It also removes color codes, which could split a secret.
+ */
 export function masked(colored: string, secrets: readonly string[]): string {
   const text = stripVTControlCharacters(colored).replaceAll("\0", "");
   const spans: [number, number][] = [];

@@ -1,4 +1,4 @@
-// The list of nodes that a client calls. It learns the URLs of new nodes from the cluster, so that it outlasts the replacement of all.
+// The list of nodes that a client calls. It learns the URLs of new nodes from the cluster, so the client works on after all are replaced.
 import { setTimeout } from "node:timers/promises";
 import { type Access, isLoopback } from "./access.js";
 import { Endpoint } from "./endpoint.js";
@@ -38,7 +38,7 @@ export class Members {
   #nextCheckAt = 0;
   #watch: AbortController | undefined;
 
-  /** The owner is weak, because the watch must end with a client that nobody closes. */
+  /** `owner` is a weak reference, so that the watch ends when a client that nobody has closed is garbage collected. */
   constructor(
     private readonly access: Access,
     private readonly owner: WeakRef<Owner>,
@@ -64,7 +64,8 @@ export class Members {
     const listed = JSON.parse(announcement);
     source.membersVersion = listed.version;
     const ownUrl = new URL(listed.url);
-    if (ownUrl.port !== source.url.port) return; // Whoever names a proxy or a tunnel wants calls to go through it.
+    // Another port means that the user has configured a proxy or a tunnel. Calls should keep going through it, so no URLs are learned.
+    if (ownUrl.port !== source.url.port) return;
     this.#clusterId ||= listed.cluster_id;
     if (listed.cluster_id !== this.#clusterId) return;
     source.ownOrigin = ownUrl.origin;
@@ -78,7 +79,7 @@ export class Members {
     this.#files.save(listed.cluster_id, this.#announced);
   }
 
-  /** All URLs, with the announced spares. One that has a `clusterId` may get the token only after it has shown that. */
+  /** All URLs, with the announced spares. If an entry has a `clusterId`, its server must show that ID before it gets the token. */
   known(): { url: string; clusterId?: string; tunnel?: object }[] {
     const inUse = this.endpoints.map(({ url, clusterId }) => ({ url: url.href.replace(/\/+$/, ""), clusterId }));
     const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
@@ -170,8 +171,8 @@ export class Members {
 }
 
 /**
- * Leaves out the URLs that would be less safe than the configured ones, or mean something else here, as a remote node's loopback address
- * does.
+ * Leaves out the URLs that would be less safe than the configured ones. `fromAfar` says that a node on another machine has sent the list.
+ * Its loopback addresses would mean something else here, so they are left out too.
  */
 function usableOrigins(access: Access, texts: string[], fromAfar: boolean): string[] {
   const protocol = access.urls.some((url) => url.protocol === "https:") ? "https:" : "http:";

@@ -38,7 +38,7 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
   return value;
 }
 
-/** A function that changes its argument and returns something else most likely meant to keep the changed argument. */
+/** Throws if the function has changed its argument and returned no object. It most likely meant to store the changed argument. */
 function checkChangeInPlace(key: string, before: string, after: string, returned: unknown): void {
   const characters = (text: string) => [...text].sort().join("");
   if (characters(after) === characters(before)) return; // It has at most sorted the value, as in (list) => list.sort()[0].

@@ -8,7 +8,7 @@ import type { Answer } from "./types.js";
 
 /** A file counts only if the client got its URLs from the same source. Other URLs may lead to another cluster. */
 export class NodeFiles {
-  /** The cluster's ID in the saved login. A recovery gives the cluster another, and keeps its logins. */
+  /** The cluster's ID in the saved login. The present ID may differ, because a recovery gives a cluster a new ID and keeps its logins. */
   readonly #loginId: string | undefined;
   readonly #configured: string[];
   readonly #ofWorker: string | undefined;

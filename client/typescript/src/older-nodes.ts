@@ -24,7 +24,7 @@ interface Feature {
 
 const UPGRADE_TO_0_6 = "upgrade every node to 0.6.0 or later";
 
-/** The released fallbacks stay. A new feature gets none: give it a message and a hint, so that it refuses on an old cluster. */
+/** The fallbacks of earlier releases stay. A new feature gets none: give it a message and a hint for the error on an old cluster. */
 const FEATURES = {
   // These refuse.
   steps: { message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" },

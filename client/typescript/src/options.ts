@@ -114,12 +114,15 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
   [/./, ["text"], "leave it out, because a string is stored and read as it is"],
 ];
 
-/** Drops the case, separators and the unit, in which alone an option's names in HTTP, Python and the command line differ. */
+/** Drops the case, the separators and the unit "ms". Only these differ between an option's names in HTTP, Python and the command line. */
 const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
 const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
 
-/** Throws, for a call that must not ignore an option such as dryRun or timeout. Calls of earlier releases only warn, to stay compatible. */
+/**
+ * Throws if an option is unknown, for a call that must not ignore one such as dryRun or timeout.
+ * The methods that earlier releases already had use checkOptions, which only warns, so that existing programs keep working.
+ */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const problems: string[] = [];
   checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options, "");

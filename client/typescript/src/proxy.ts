@@ -19,7 +19,7 @@ class Refusal extends Error {
 
 /** The way to one node through a proxy. */
 export class OutgoingProxy {
-  /** A bad value matters only once the proxy is needed. */
+  /** It is undefined if the variable has no valid URL. That becomes an error only once the proxy is needed. */
   readonly #url: URL | undefined;
   readonly #headers: Record<string, string>;
 
@@ -28,7 +28,7 @@ export class OutgoingProxy {
     value: string,
     private readonly target: string,
   ) {
-    // The credentials go first, so that no part of a password with a bare / or # is taken for the host and shown.
+    // The credentials are split off before the URL is parsed. Otherwise a part of a password with / or # could be shown as the host.
     const [, scheme = "http", credentials, address] = /^(?:(\w+):\/\/)?(?:(.*)@)?(.*)$/s.exec(value) ?? [];
     const url = `${scheme}://${address}`;
     if (/^https?$/i.test(scheme) && URL.canParse(url)) this.#url = new URL(url);

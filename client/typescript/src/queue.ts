@@ -8,8 +8,8 @@ import type { Answer } from "./types.js";
 
 /**
  * Returns the answer of GET /queue, and adds `left`, the number of items that can still end without a person's help.
- * Feeders are items elsewhere for which a trigger will post into this queue. A wait passes 0 for `feeders` at first,
- * and then `posted_before` of the last answer, so that it awaits only those that existed when it began.
+ * Feeders are items elsewhere for which a trigger will post into this queue. A caller that polls passes 0 for `feeders` at first.
+ * After that it passes `posted_before` of the last answer, so that it awaits only the feeders that existed when it began.
  */
 export async function countQueue(session: Session, pattern: string, feeders: number, call: Call): Promise<Answer> {
   const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders } }).catch((error) => {
@@ -23,7 +23,7 @@ export async function countQueue(session: Session, pattern: string, feeders: num
 
 /** Warns if some items are not done, because the caller could take a part of the results for all of them. */
 async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
-  // The read of the results reports an outage or a refusal.
+  // An error is ignored here, because the read of the results follows, and reports an outage or a refusal.
   const queue = await session.send("GET", "queue", { ...call, query: { pattern } }).catch(() => undefined);
   if (!queue) return;
   const { ready, delayed, blocked, held, parked } = queue.counts;

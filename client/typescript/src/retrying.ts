@@ -1,4 +1,5 @@
-// The board runs a worker's retries. This checks the option retryForMs, and tells the user which items wait and until when.
+// The board decides when a failed item is tried again. This file checks the option retryForMs, and tells the user which items wait
+// and until when.
 import { BEST_EFFORT, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer, WorkOptions } from "./types.js";

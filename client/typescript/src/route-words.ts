@@ -8,11 +8,11 @@ const text = (given: unknown, example: string) => JSON.stringify(typeof given ==
 const get = (path: string, query = "") => `await board.request("GET", ${JSON.stringify(path)}${query && `, { query: { ${query} } }`})`;
 const post = (path: string, body: string) => `await board.request("POST", ${JSON.stringify(path)}, { body: { ${body} } })`;
 
-/** Without a queue it gives an example, so that a pasted change never covers the whole board. */
+/** Writes the pattern of a queue's items. Without a queue it uses an example, so that a pasted change never covers the whole board. */
 const items = (queue: string) => JSON.stringify(queue.includes("*") ? queue : `${queue.replace(/\/$/, "") || "emails"}/**`);
 const pattern = (queue: string) => `pattern: ${items(queue || "**")}`;
 const isKey = (name: string) => /^[^*]+\/[^*/]+$/.test(name);
-/** A final slash may come from an empty variable, and must not select the whole queue. */
+/** Like `items`, but a final slash gets the placeholder ID. It may come from an empty variable, and must not select the whole queue. */
 const scope = (name: string) => (name.endsWith("/") ? JSON.stringify(`${name}ID`) : items(name));
 const selection = (name: string) => (isKey(name) || !name ? `key: ${text(name, "emails/1")}` : `pattern: ${scope(name)}`);
 const rule = (change: string) => (queue: string) => post("queues", `pattern: ${items(queue)}, ${change}`);

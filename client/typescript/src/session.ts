@@ -11,7 +11,7 @@ import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
 import { systemUser } from "./user-name.js";
 
 const FIRST_TRY_MS = 2000;
-/** A call that fails for longer says so while it goes on. */
+/** A call that has been failing for this long warns, and keeps trying. */
 const QUIET_MS = 10_000;
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_IN_FLIGHT = 64;
@@ -36,7 +36,7 @@ export type Send = (method: string, path: string, call: Call) => Promise<Answer>
 interface Lane {
   name: string;
   counter: number;
-  /** A request may still arrive, and only the lane's record stops it. */
+  /** A request of this lane got no answer, and may still arrive. Only the board's record of the lane stops it, so that must stay. */
   unanswered?: boolean;
 }
 
@@ -129,7 +129,7 @@ export class Session {
         // The wait for a place in #inFlight counts against the timeout only since the cluster last answered any call.
         return await this.#tryNodes(method, path, { ...call, idempotencyKey, body }, Math.max(began, this.#answeredAt), lane);
       } catch (error) {
-        // The caller may repeat this key, so it must stay the newest of its lane.
+        // The outcome is unknown, so the caller may repeat this key. The lane is not used again, so that the key stays its newest.
         if (!(error instanceof RaftboardError) || error.details.proposed === "unknown") lane = undefined;
         if (call.forModel && error instanceof RaftboardError && error.details.text) return error.details;
         throw error;
@@ -173,6 +173,7 @@ export class Session {
         const answer = parse(reply, call);
         this.#members.note(endpoint, reply.headers["raftboard-members"] as string | undefined);
         if (reply.status < 500) this.#answeredAt = now();
+        // A revision below one that this client has already seen may mean that the board has lost writes.
         if (onBoard && this.#noteHeaders(reply, call) < seenRev) await this.#checkRev(seenRev);
         if (reply.status < 300) return answer;
         cause = new RaftboardError(answer);
@@ -189,16 +190,18 @@ export class Session {
       if (lane) lane.unanswered ||= inDoubt;
       if (cause instanceof Silence) silences++;
       if (!refusal || refusal.code === "unauthenticated") this.access.reload();
-      if (token !== this.access.token) continue;
+      if (token !== this.access.token) continue; // The token has been replaced since this try, so the new one is tried at once.
 
       const limited = refusal?.status === 429;
       const isTemporary = !refusal || limited || ["unavailable", "read_timeout", "slow_reader"].includes(refusal.code);
+      // The refusal is final, except that each node gets one try at reaching the attachment store.
       if (!isTemporary && !(refusal.code === "store_unavailable" && tries < endpoints.length)) {
-        // A node gives these answers without looking up the idempotency key.
+        // A node gives these answers without looking up the idempotency key, so they do not show whether an earlier try was applied.
         if (inDoubt && ["unauthenticated", "reset", "internal"].includes(refusal.code)) throw this.#unavailable(causes, inDoubt, call);
         if (refusal.code !== "unauthenticated" || !this.access.origin) throw cause;
         throw new RaftboardError({ ...refusal, hint: `the token comes from ${this.access.origin}: log in with a new string` });
       }
+      // If no node has ever answered and every URL leads to a wrong server, the settings are wrong, and waiting would not help.
       if (!this.#answeredAt && cause instanceof WrongServer) await this.#members.checkSpares();
       if (!this.#answeredAt && !inDoubt && endpoints.every((one) => causes.get(one) instanceof WrongServer)) {
         throw failure("bad_request", describe(causes), "check the URLs, and the login or cacert", { field: "url" });

@@ -42,8 +42,8 @@ function nameOfMembers(name: string): string {
 export class Steps {
   running = 0;
   /**
-   * Each step must be looked up on the board before it runs. This is set once the job has read its lease, called a tool or returned,
-   * because other code may then store steps, or the lease may be over.
+   * If this is set, every step is looked up on the board before it runs. It is set once the job has read its lease, called a tool or
+   * returned, because other code may then store steps, or the lease may be over.
    */
   mustRead = false;
   #confirmedAt = now();
@@ -109,7 +109,7 @@ export class Steps {
     this.warnOnce(message);
   }
 
-  /** Explains the error of a job that has called a method which the value of a step has lost. */
+  /** A step's value loses its methods in JSON. If the job has failed by calling one of them, this explains the error. */
   explain(error: unknown): unknown {
     const method = error instanceof TypeError && /\.(\w+) is not a function/.exec(error.message)?.[1];
     if (!method) return error;
@@ -144,7 +144,7 @@ export class Steps {
 
   /** Returns the step's stored result, or runs the step and stores what it returns. */
   async #obtain(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
-    // Even without a read, the function must not run before `step` has returned.
+    // This awaits even if there is nothing to look up, so that `fn` never runs before job.step has returned its promise.
     const found = await (this.#isKnownNew(use) ? undefined : this.#lookUp(name));
     this.#checkOpen(name);
     if (found && !use.forgetting) {
@@ -165,7 +165,7 @@ export class Steps {
     }
   }
 
-  /** Whether a read would neither find the step nor refuse it. */
+  /** Whether the lookup can be skipped: the board cannot have this step yet, and has just confirmed the lease. */
   #isKnownNew(use: Use): boolean {
     const isNew = this.lease.grant.no_steps && !this.mustRead && use.calls === 1;
     return isNew && this.lease.isLive && now() - this.#confirmedAt < CONFIRMED_MS;
@@ -199,7 +199,7 @@ export class Steps {
     }
   }
 
-  /** The commit carries the job's counts, so that no crash keeps a result and loses its cost. An older node gets them just before. */
+  /** Stores steps with the job's counts, so that no crash keeps a result and loses its cost. An older node gets the counts first. */
   async #commit(steps: Answer[], totals?: Answer): Promise<Answer> {
     if (totals?.rising) {
       try {
@@ -210,7 +210,7 @@ export class Steps {
     }
     if (totals) {
       await this.lease.send("POST", "report", { body: { counts: totals.counts } }).catch((error) => {
-        if (isTransient(error)) throw error; // A refusal must not cost the step, and the next regular report warns of it.
+        if (isTransient(error)) throw error; // If the counts are refused, the step is still stored. The next regular report warns.
       });
     }
     return this.lease.send("POST", "steps", { body: { steps } });

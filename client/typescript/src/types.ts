@@ -21,10 +21,13 @@ type AsJson<T> = T extends Json
       ? { [K in keyof T]: AsJson<T[K]> }
       : T;
 
-/** Such a type stays as it is. Mapping a recursive one, as the model libraries have them, would not end. */
+/** AsJson leaves these types as they are. The model libraries have recursive JSON types, and mapping those would never end. */
 type Json = string | number | boolean | null | undefined | readonly Json[] | { [name: string]: Json };
 
-/** A step keeps the members that toJSON only moves. Types cannot tell which those are, so this names them for LangChain's messages. */
+/**
+ * A step keeps a member that toJSON has only moved elsewhere in the JSON. Types cannot tell which members those are,
+ * so this lists them for LangChain's messages.
+ */
 type Moved<T> = T extends { lc_serializable: boolean; content: unknown } ? Pick<T, keyof T & MessageMember> : unknown;
 type MessageMember = "content" | "text" | "tool_calls" | "usage_metadata" | "response_metadata";
 
@@ -264,7 +267,7 @@ export interface WorkOptions {
   concurrency?: number;
   /** How long a lease lives after each renewal. The default is the namespace's. */
   ttlMs?: number;
-  /** Returns when nothing is left, or throws the code "stuck" if parked items or their dependents are. */
+  /** Returns when no item is left. It throws the code "stuck" if only parked items, or items that depend on them, are left. */
   untilEmpty?: boolean;
   /** Parks an item after so many attempts. The default is the namespace's limit, or else 3. With 0 the worker sets none. */
   maxAttempts?: number;
@@ -276,7 +279,7 @@ export interface WorkOptions {
   /** The delay after a failure. By default it doubles with each attempt, from 1 s to 5 min. */
   retryAfterMs?: number;
   timeLimitMs?: number;
-  /** How long last attempts wait while all workers fail. */
+  /** While all workers fail, as in an outage, the board holds back each item's last attempt. This ride-out lasts at most this long. */
   rideOutMs?: number;
   /** Keeps backing off after the ride-out, until a job succeeds, even if no other worker does better. */
   backOffAlone?: boolean;
@@ -294,7 +297,7 @@ export interface WorkOptions {
 export type WorkSummary = Record<"done" | "failed" | "givenBack" | "cancelled" | "lost", number> & { waiting?: number };
 
 export interface ChildOption {
-  /** Marks what a job posts as its child. The job may then post it again, and retention spares it until the job's item has ended. */
+  /** Marks what a job posts as its child. The job may then post it again, and the board keeps it until the job's own item has ended. */
   child?: boolean;
 }
 
@@ -335,7 +338,7 @@ export interface WaitRow<T = unknown> extends Pick<http.AwaitedItem, WaitRowMemb
 /** The results of the done items by key, in the order in which you gave them. JSON and Object.values see only these. */
 export type WaitResults<T = unknown> = Record<string, T> & WaitRows<T>;
 
-/** As an interface, it stays out of the type that Object.values gives. */
+/** This is an interface, so that the types of its members stay out of the type that Object.values gives for the results. */
 interface WaitRows<T> {
   /** The items that have no result. */
   readonly failed: WaitRow<T>[];
@@ -361,7 +364,7 @@ export interface TriggerOptions {
   event?: "write" | "done" | "parked" | "invalidated" | "question" | "stalled" | "schedule";
   /** Also posts an item for what is there already. */
   existing?: boolean;
-  /** Parks an item that more triggers in a row have led to. The default is 8. */
+  /** Parks an item if a chain of more than this many triggers has led to it. The default is 8. */
   maxDepth?: number;
   /** For the event "stalled": how long the pattern may have work but no completion. The default is 15 minutes. */
   stalledForMs?: number;
@@ -390,7 +393,7 @@ export interface Scheduled<T = unknown> {
   trigger: string;
   /** The due time, with the offset of the schedule's zone. */
   due: string;
-  /** For how many earlier times this item also stands. */
+  /** How many earlier due times got no item of their own. This item stands for them too. */
   missed: number;
   value: T;
 }

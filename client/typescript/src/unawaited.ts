@@ -69,8 +69,8 @@ export class PendingSteps {
 }
 
 /**
- * Keeps an unhandled rejection with this error from ending the process. A late step must reject, so that its caller's `finally` runs.
- * But in list.forEach(async …), that rejects a promise to which nobody can attach a handler.
+ * Keeps an unhandled rejection with this error from ending the process, and calls `instead`. A step that outlives its job must reject,
+ * so that its caller's `finally` runs. But in list.forEach(async …), that rejects a promise to which nobody can attach a handler.
  */
 export function excuse(error: unknown, instead?: () => void): void {
   if (typeof error !== "object" || !error) return;

@@ -9,7 +9,7 @@ export class UnreadAnswers {
 
   watch(results: WaitResults): void {
     for (const row of results.rows) {
-      if (!row.for || row.result !== false) continue;
+      if (!row.for || row.result !== false) continue; // Only an item for a named person, with the answer false, is watched.
       this.#declined.add(row.key);
       const note = () => this.#read.add(row.key);
       onRead(results, row.key, note);

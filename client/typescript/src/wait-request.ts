@@ -8,7 +8,7 @@ import type { Answer, WaitOptions } from "./types.js";
 export const WAIT_EXAMPLE = 'await job.waitFor("parts", keys)';
 export const SLEEP_EXAMPLE = 'await job.sleep("pause", 60_000)';
 
-/** The keys behind the answers of `post` and `postAll`. */
+/** Maps what `post` or `postAll` has returned to the keys that it has posted, so that a job can pass it to waitFor. */
 export const postedKeys = new WeakMap<object, string[]>();
 
 const show = (value: unknown) => inspect(value, { depth: 0, breakLength: Infinity }).slice(0, 100);

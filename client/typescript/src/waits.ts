@@ -19,7 +19,7 @@ const INCURABLE = ["bad_request", "bad_encoding", "bad_key", "too_large", "wrong
 const AWAIT_IT =
   "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), and use timeoutMs instead of Promise.race";
 const QUIET_MS = 60_000;
-/** After this many waits of a job that has ended, further ones never settle. Nothing else stops a loop that catches every error. */
+/** Once a job has ended, only this many further waits reject. Later ones never settle, as nothing else stops a loop that catches all. */
 const MAX_LATE_CALLS = 100;
 
 /** Whatever runs the job: a worker of this package, or `raftboard work`. */
@@ -40,7 +40,7 @@ export interface WaitHost {
 type Wait = { name: string; isSleep: boolean; refusal?: Permanent };
 
 export class Waits {
-  /** Why the job must not go on, even if it catches that: the item is suspended, or nobody knows whether it is. */
+  /** The error that ends the job even if the job catches it. It is set once the item is suspended, or nobody knows whether it is. */
   ending: unknown;
   readonly #gate = new Gate();
   readonly #promises = new Map<string, WatchedPromise<unknown>>();
@@ -102,6 +102,7 @@ export class Waits {
   /** Lets no wait begin, and returns once it is known whether one that is on its way has suspended the item. */
   async close(): Promise<void> {
     this.#closed = true;
+    // If a wait is under way, it has closed the gate. The steps and posts that the gate holds back must not begin any more.
     if (this.#oneAtATime.free < 1) this.#gate.turnAway(this.#tooLate());
     await this.#asking;
   }
@@ -158,7 +159,7 @@ export class Waits {
     try {
       this.#checkOpen();
       if (wait.refusal) throw wait.refusal;
-      const made = request(); // Awaiting only a promise keeps the waits in the order of the job's calls.
+      const made = request(); // It is awaited only if it is a promise. A needless await could change the order of the job's waits.
       body = { name: wait.name, ...(made instanceof Promise ? await made : made) };
     } catch (error) {
       if (error instanceof Permanent) wait.refusal = error;
@@ -191,7 +192,7 @@ export class Waits {
     const reminder = setTimeout(() => this.host.journal?.log(delayed), QUIET_MS).unref();
     await this.#gate.close();
     clearTimeout(reminder);
-    await setImmediate(); // A step that has failed, or a missing await, ends the job first.
+    await setImmediate(); // This lets a failed step, or a missing await, end the job before the wait begins.
     this.#checkOpen();
     const obstacle = await this.host.obstacle();
     if (obstacle) throw new Permanent(`the wait ${name} is refused, because ${obstacle}`);
@@ -233,7 +234,7 @@ export class Waits {
 
   /**
    * Returns the error that a failed wait throws. The job may go on only after an error that every attempt would get.
-   * Any other error ends the job, or its `catch` would take an outage for a timeout.
+   * Any other error ends the job. Otherwise the job's `catch` could take an outage for a timeout of the wait.
    */
   #errorForJob(name: string, error: unknown): unknown {
     if (error instanceof Permanent) return error;

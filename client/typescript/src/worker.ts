@@ -18,7 +18,7 @@ import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 
 const WAIT_MS = 600_000;
-const PRESENCE_MS = 10_000; // A third of the time for which a loop may be silent.
+const PRESENCE_MS = 10_000; // How often the worker renews its own loop. The board ends a loop that is silent for three times as long.
 const PASSED_OVER_MS = 2000; // The longest pause after a claim without an item. The reason may go away sooner than the board expects.
 const QUIET_IDLE_MS = 10_000;
 const REMINDER_MS = 60_000;
@@ -33,7 +33,7 @@ export class Worker {
   readonly #drain = new AbortController();
   readonly #draining = this.#drain.signal;
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
-  readonly #waiting = new Semaphore(1); // A board allows only so many waits, so one idle slot waits for all.
+  readonly #waiting = new Semaphore(1); // A board limits waiting requests, so only one idle slot at a time waits at the board.
   readonly #toldOf = new Set<string>(); // The reasons for waiting that were logged since the last success.
   readonly #pausedSlots = new PausedSlots();
   readonly #reporter: Reporter;
@@ -77,7 +77,7 @@ export class Worker {
 
     const over = new AbortController();
     const call = { signal: over.signal };
-    // A restore voids every lease. Claims and renewals report any other trouble.
+    // The code "reset" means that the board was restored, which voids every lease. Other errors are left to claims and renewals.
     const onError = (error: unknown) => hasCode(error, "reset") && [...this.#running].map(({ lease }) => lease.lose(error));
     const repeat = async (task: (call: Call) => Promise<unknown>) => {
       while (await pause(1000, over.signal)) await task.call(this, call).catch(onError);
@@ -181,7 +181,7 @@ export class Worker {
 
   async #acquire(slot: Slot): Promise<Granted | undefined> {
     let asked = await this.#ask(slot, 0);
-    // A slot that has an item, or that the board passes over for its failures, must not be the one that waits for all.
+    // A slot is settled if it has an item, or if the board passes it over because its jobs fail. It then must not wait for the others.
     const settled = () => asked.grant.lease || ["left_to_other_slots", "slot_paused"].includes(asked.grant.field);
     const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
     if (!settled()) {
@@ -251,7 +251,8 @@ export class Worker {
     this.#keeper.remove(loop);
     try {
       for (const { lease } of (await this.session.send("GET", `loops/${loop}`, BEST_EFFORT)).claims) {
-        if (lease && lease === owner.overdue) return; // The board is about to fail this attempt, which must count.
+        // This attempt has exceeded its time limit, and the board is about to fail it. A release would keep that failure from counting.
+        if (lease && lease === owner.overdue) return;
         if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...BEST_EFFORT, body: { refund: true } });
       }
       await this.session.send("DELETE", `loops/${loop}`, BEST_EFFORT);

@@ -6,9 +6,9 @@
 // A job has 8,000 bytes of prose as its input, and returns the first 4,000. With steps, it first stores five passages of
 // 2,000 bytes, and puts its result together from those. BullMQ has no steps, so its job uses updateData.
 //
-// Each side is one client process with its own servers. In a turn, the client posts its items in bulk while its worker
-// runs them. The time counts until the last result is stored, and then every result is checked. Each round reverses
-// the order of the sides. The first round warms the processes up, and does not count.
+// A side is one client process with its own servers. In each round, every side gets one turn, in which the client posts its
+// items in bulk while its worker runs them. The time counts until the last result is stored, and then every result is checked.
+// Each round reverses the order of the sides. The first round warms the processes up, and does not count.
 //
 // # The clients
 //

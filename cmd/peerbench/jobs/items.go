@@ -44,7 +44,7 @@ type item struct {
 	Value document `json:"value"`
 }
 
-// batch is the work of one turn.
+// batch is the items that one client posts and runs in one round.
 type batch struct {
 	pattern string
 	items   []item

@@ -29,7 +29,7 @@ func tableRows(sides []*side) string {
 	return rows.String()
 }
 
-// mean includes the snapshots and garbage collections of a few rounds, which a median would hide.
+// mean averages the costs of the rounds. A median would hide the snapshots and garbage collections that only a few rounds have.
 func mean(costs []cost) (m cost) {
 	for _, c := range costs {
 		m.client += c.client / float64(len(costs))

@@ -61,7 +61,8 @@ type redis struct {
 	port    string
 }
 
-// startRedis makes Redis sync every write. It never rewrites its log, which a child process would do on a clock of its own.
+// startRedis starts a Redis that syncs every write. Rewrites of its log are turned off, because Redis does them in a child process,
+// whose CPU time would not be measured.
 func startRedis(ctx context.Context, home string) (r redis, err error) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -136,10 +136,11 @@ func (s *side) spent() (cost, error) {
 	return cost{client, server}, errors.Join(clientErr, serverErr)
 }
 
-// cpuMillis reads the clocks that clock_getcpuclockid(3) names, because /proc counts only in steps of 10 ms.
+// cpuMillis sums the CPU time of some processes. It reads their CPU clocks, because /proc counts only in steps of 10 ms.
 func cpuMillis(pids ...int) (sum float64, _ error) {
 	for _, pid := range pids {
 		var used unix.Timespec
+		// This is how clock_getcpuclockid(3) computes the ID of a process's CPU clock.
 		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil {
 			return 0, fmt.Errorf("reading the CPU time of process %d: %w", pid, err)
 		}

@@ -23,10 +23,10 @@ type Backlog struct {
 	Stored func(ctx context.Context) (int, error)
 }
 
-// stallTime is how long workers may finish nothing.
+// stallTime is how long the workers may go without finishing an item before the run fails.
 const stallTime = time.Minute
 
-// Drain posts a backlog and then runs its workers. The window lasts from the start of posting until the last
+// Drain posts a backlog and then runs its workers. The measured time lasts from the start of posting until the last
 // item is finished, and an item's latency counts from that start too. Warmup, Duration and Rate do not apply.
 func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 	before := l.usage()
@@ -48,7 +48,7 @@ func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 		defer mu.Unlock()
 		took := time.Since(began)
 		stalled.Reset(stallTime)
-		_ = s.latency.RecordValue(min(took.Microseconds(), slowest)) // it refuses only what is above slowest
+		_ = s.latency.RecordValue(min(took.Microseconds(), slowest)) // this fails only for a value above slowest
 		if s.Ops++; s.Ops == int64(b.Items) {
 			s.Seconds = took.Seconds()
 			s.charge(before, l.usage())
@@ -99,7 +99,7 @@ func (b *Board) backlog(items int, job func(context.Context, *client.Lease) (cli
 		Work: func(ctx context.Context, finished func()) error {
 			ctx, stop := context.WithCancel(ctx)
 			defer stop()
-			var failure error // Work runs one callback at a time
+			var failure error // needs no lock, because board.Work runs one callback at a time
 			fail := func(err error) {
 				if ctx.Err() == nil {
 					failure = err

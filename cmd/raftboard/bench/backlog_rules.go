@@ -45,6 +45,7 @@ func (b *Board) BacklogWithRules(items int) Backlog {
 			return 0, fmt.Errorf("%d done items with one token each should remain, but there are %d with the sums %v", keep, queue.GetCounts().GetDone(), queue.Sums)
 		}
 		kept, err := stored(ctx)
+		// keep_done has removed the other items, so they cannot be read, and count as stored.
 		return items - keep + kept, err
 	}
 	return backlog

@@ -31,8 +31,8 @@ func (o *Options) measureWithProfiles(ctx context.Context, cluster *localcluster
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	var profiles errgroup.Group
-	// A backlog can be drained before the profiles end. The check of its results waits, so that it does not show
-	// in them.
+	// A workload with a fixed number of items can end before the profiles do. The functions in l.settle run before its
+	// results are checked, so waiting there keeps that check out of the profiles.
 	l.settle = append(l.settle, func() { _ = profiles.Wait() }) // group reports the error
 	l.began = append(l.began, func() {
 		profiles.Go(func() error { return profileSelf(ctx, o.Duration, path("client")) })

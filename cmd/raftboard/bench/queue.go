@@ -27,7 +27,7 @@ func Restock(callers int, post func(ctx context.Context, caller, first, n int) e
 		if s.used == s.posted {
 			n := postedAtOnce
 			if s.posted == 0 {
-				n = 1 + caller%postedAtOnce // so that callers do not post at the same time for ever
+				n = 1 + caller%postedAtOnce // the first batches differ in size, so that the callers do not all restock at the same moments
 			}
 			if err := post(ctx, caller, s.posted, n); err != nil {
 				return err

@@ -18,8 +18,8 @@ const (
 	tourPause = 12 * time.Second // before each step
 )
 
-// tour keeps the workers busy, and breaks and mends things in turn until ctx ends. It judges nothing,
-// because the viewer may reopen items and so have them done twice.
+// tour keeps the workers busy, and breaks and mends things in turn until ctx ends. It does not check that each item is done once,
+// because the viewer may reopen items in the dashboard.
 func (d *demo) tour(ctx context.Context) error {
 	if err := d.parkOne(ctx); err != nil {
 		return err
@@ -34,7 +34,7 @@ func (d *demo) tour(ctx context.Context) error {
 	return group.Wait()
 }
 
-// parkOne gives the viewer something to do.
+// parkOne posts an item and parks it, so that the viewer has something to unpark in the dashboard.
 func (d *demo) parkOne(ctx context.Context) error {
 	if err := d.poster.one(ctx); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (d *demo) postInBursts(ctx context.Context) error {
 	for concurrent.Sleep(ctx, 5*pollEvery) == nil {
 		done, err := d.countDone(ctx)
 		if err != nil || d.poster.posted()-done > 3*d.o.Workers {
-			continue // a node that was just killed gives no count
+			continue // either enough items are waiting, or the count has failed because a node was just killed
 		}
 		if done > maxFiles {
 			return fmt.Errorf("the demo stops after %d items, before its board is full; start it again", maxFiles)
@@ -104,7 +104,7 @@ func (d *demo) killLeaderButNotDashboard(ctx context.Context) (*localcluster.Nod
 		leader, err := d.cluster.Leader(ctx)
 		if leader == watched {
 			d.o.Say(watched.Name, "serves your dashboard, so it hands over the lead first")
-			_, _ = d.cluster.Client.Cluster().StepDown(ctx, d.cluster.Nodes[1].Name) // the next round shows whether it did
+			_, _ = d.cluster.Client.Cluster().StepDown(ctx, d.cluster.Nodes[1].Name) // Await calls again, and sees whether this worked
 		}
 		return err == nil && leader != watched
 	})

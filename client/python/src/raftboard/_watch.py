@@ -19,7 +19,10 @@ POLL_TIME = 20.0
 
 
 def _with_keys_below(pattern: str) -> list[str]:
-    """Add the pattern of the keys below a plain name. A name with a colon, such as msg:17, is no key."""
+    """Expand a name without a wildcard into patterns that also match the keys below it.
+
+    Anything else stays as it is. That includes a name with a colon, such as msg:17, which is no key.
+    """
     if not re.fullmatch(r"[^/*:][^*:]*", pattern):
         return [pattern]
     return [f"{pattern}**"] if pattern.endswith("/") else [pattern, f"{pattern}/**"]
@@ -61,12 +64,15 @@ class AsyncWatch:
         return self._events.popleft()
 
     async def _begin(self) -> Self:
-        if not self._begun:  # A long poll that broke off would lose the starting point.
+        # The first request does not wait. Its answer fixes where the watch begins, and a long poll could break off
+        # before it has brought that answer.
+        if not self._begun:
             await self._open()
             self._begun = True
         return self
 
     async def _open(self) -> None:
+        """Read the first page, and warn of each of the caller's patterns that no namespace matches."""
         names, strict = self._query["pattern"], self._client._config.strict
         meant = {name: _with_keys_below(name) if strict else [name] for name in names}
         self._asked = [pattern for patterns in meant.values() for pattern in patterns]
@@ -75,7 +81,8 @@ class AsyncWatch:
         except Error as error:
             if error.code not in ("forbidden", "bad_request") or len(self._asked) == len(meant):
                 raise
-            # The token may reach only the key itself, or the key may be too long to have others below it.
+            # The node may have refused only the patterns that were added for the keys below a name, so ask without
+            # them. The token may reach only the key itself, or the key may be too long to have others below it.
             self._asked = [patterns[0] for patterns in meant.values()]
             page = await self._fetch(0)
         matched = set(self._asked).difference(page.get("unmatched", ()))
@@ -86,7 +93,11 @@ class AsyncWatch:
             log.warning("no namespace of the board matches %s: %s", unmatched, advice)
 
     async def _undeclared_names(self, patterns: set[str]) -> set[str]:
-        """Under `dev --any-key`, the node accepts an unused name, which may become a queue and never a key."""
+        """Return the plain names among the patterns that no namespace covers.
+
+        Under `dev --any-key`, the node does not report such a name as unmatched. But the name may become a queue, whose
+        items lie below it, so that the watch would see nothing.
+        """
         if names := {name for name in patterns if re.fullmatch(r"[^/*:]+", name)}:
             with suppress(Error):  # The watch has begun, and must not fail for a warning.
                 namespaces = (await self._client._send(get("schema")))["namespaces"]

@@ -11,7 +11,7 @@ from ._connection import LARGE_BYTES
 from ._engine import now
 
 LEAST_BYTES = 512 << 10
-TRANSIT_TIME = 2.0  # The window also takes what the link has lately carried in this time.
+TRANSIT_TIME = 2.0  # The limit is LEAST_BYTES plus what the link has carried in about this many past seconds.
 FIRST_GUESS = 128 << 10
 
 
@@ -52,8 +52,8 @@ class Window:
         """Learn from a finished request how large its kind's answers are, and how much the link carries."""
         if kind:
             self._expected[kind] = max(received, self._expected.get(kind, 0) * 3 // 4)
-        # The early bytes of a slow transfer are old by now. Counted as new, transfers that end together would
-        # make room for as many again, however thin the link.
+        # A slow transfer sent its first bytes long ago, so only the share `recent` of its bytes counts. If all counted,
+        # transfers that end together would make room for as many new ones, however slow the link is.
         age = took / TRANSIT_TIME
         recent = -math.expm1(-age) / age if age > 0 else 1
         self._carried, self._carried_at = self._lately_carried() + (sent + received) * recent, now()

@@ -19,7 +19,10 @@ _kernel.CreateFileW.restype = ctypes.c_ssize_t
 
 
 def open_for_appending(path: str, _flags: int) -> int:
-    """An opener for `open`. O_APPEND only seeks before it writes, so two processes could write to the same place."""
+    """An opener for `open` whose writes always go to the end of the file.
+
+    On Windows, O_APPEND only seeks before it writes, so two processes could write to the same place.
+    """
     handle = _kernel.CreateFileW(path, _APPEND_AND_READ_ATTRIBUTES, _SHARE_ALL, None, _OPEN_ALWAYS, 0, None)
     if handle == -1:
         raise ctypes.WinError(ctypes.get_last_error())

@@ -1,4 +1,4 @@
-"""The options that `work` and `work_batch` share, on the blocking board and on that for asyncio."""
+"""The options that `work` and `work_batch` share, both on Board and on AsyncBoard."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields

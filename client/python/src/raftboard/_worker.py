@@ -1,7 +1,9 @@
 """The worker behind `work`, which claims items, runs their jobs and ends their leases.
 
 A worker has one *slot* for each job that may run at once. A slot works in *series*: it claims an item, and each
-completion claims the next one in the same request, until one brings none.
+completion claims the next one in the same request, until a completion brings no new item.
+
+A *loop* is a session on the board, which holds a slot's leases. A *hold* is this client's record of one lease.
 """
 
 import asyncio
@@ -59,11 +61,11 @@ from ._work_options import WorkOptions
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
-MAX_SLOTS = 65_536  # The board tells only so many apart.
+MAX_SLOTS = 65_536  # The board can tell only this many slots of a worker apart.
 WARN_AT_ATTEMPT = 3
 DEFAULT_ATTEMPTS = 3
-# The delay of an item with files while the cluster has no store. It lets the other items pass, and hardly holds up a
-# new run that has a store.
+# An item with files is postponed by this long while the cluster has no attachment store. That is long enough for the
+# other items to go first, and short enough not to hold up a worker that starts once there is a store.
 WITHOUT_STORE_DELAY = 10.0
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
@@ -81,13 +83,17 @@ def name_some(keys: Iterable[str]) -> str:
 
 @contextmanager
 def logging_cause(hold: Hold) -> Iterator[None]:
-    """The log keeps what a job raises, also if the board takes no reason, as after a cancel or with RetryAfter."""
+    """Write what a job raises to the attempt's log, and raise it again.
+
+    The log keeps the cause even where the board stores no reason, as after a cancel or with RetryAfter.
+    """
     try:
         yield
     except BaseException as error:
         hold.log_cause(error)
         stop: Exception | None = error.subgroup(StopWork) if isinstance(error, ExceptionGroup) else None
-        while isinstance(stop, ExceptionGroup):  # A TaskGroup must not turn the worker's fault into the item's.
+        # StopWork means that the worker is at fault. Wrapped in a TaskGroup's error, it would count against the item.
+        while isinstance(stop, ExceptionGroup):
             stop = stop.exceptions[0]
         if stop:
             raise stop from stop.__cause__
@@ -96,7 +102,7 @@ def logging_cause(hold: Hold) -> Iterator[None]:
 
 @dataclass
 class BaseWorker(ABC, Generic[C]):
-    """The slots of a worker, and how it ends one item. A subclass calls the function."""
+    """Runs the slots of a worker, and ends their attempts. A subclass calls the user's function."""
 
     client: Client
     pattern: str
@@ -127,7 +133,7 @@ class BaseWorker(ABC, Generic[C]):
         self._needs_schema = bool(self.options.retry_for) or needs_default_limit
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
-        # A board allows only so many waits, so one idle slot takes this and waits for all.
+        # A board limits the number of waiting requests. So only the idle slot that has this lock waits at the board.
         self._idle_wait = asyncio.Lock()
 
     @property
@@ -205,7 +211,10 @@ class BaseWorker(ABC, Generic[C]):
             enforcer.cancel()
 
     async def _stop_jobs(self, why: str) -> None:
-        """A slot gives its items back when its job has stopped. This does it for the jobs that do not stop."""
+        """Tell the running jobs to stop, and give back the items of those that still run after GRACE.
+
+        If a job does stop, its slot gives the items back.
+        """
         if not (working := self._working.copy()):
             return
         self._interrupted = True
@@ -252,6 +261,7 @@ class BaseWorker(ABC, Generic[C]):
                     await self._run_series(slot)
                     failures = 0
                 except Error as error:
+                    # The item was cancelled or has exceeded its time limit. The slot can claim again without a pause.
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
                         log.warning("the worker gives up a job: %s", error.message)
                         continue
@@ -307,7 +317,8 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _serve(self, claim: C, limit: int | None) -> None:
         run = self.client._run
-        async with claim.scope(run):  # It refunds an attempt that `_work_through` did not end.
+        # If `_work_through` leaves an attempt open, the scope gives the item back without using that attempt.
+        async with claim.scope(run):
             try:
                 await run(self._acquire(claim))
             except Error as error:
@@ -349,6 +360,8 @@ class BaseWorker(ABC, Generic[C]):
                     hold.remove_workspace()
                     if hold.ended == "done" and hold.workspace.moved_files:
                         self._outage = Outage()
+                # `settled` means that the lease is known to have ended on the board. Otherwise it may still be in the
+                # slot's loop, and closing that loop could end an attempt that is meant to go on.
                 claim.left_leases |= not hold.settled
                 claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
                 if hold.ended == "done":
@@ -359,8 +372,8 @@ class BaseWorker(ABC, Generic[C]):
     def _claims_with_completion(self, claim: Claim) -> bool:
         """Whether a completion should also claim the next item.
 
-        It does not after a job has acted as an agent, because the next job needs a new loop on the board. Nor does it
-        once it is time to offer max_attempts again, which only a new series can do.
+        It should not if a job has acted as an agent in the slot's loop, because the next job then needs a new loop. Nor
+        should it if the cluster has refused max_attempts and it is time to send that again, which takes a new series.
         """
         if self._stopping or claim.was_agent:
             return False
@@ -374,7 +387,8 @@ class BaseWorker(ABC, Generic[C]):
             async with self._idle_wait:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        if claim.slot and claim.pauses_slot:  # It pauses outside the lock, which a healthier slot needs.
+        # The board has passed over this slot. The slot pauses outside the lock, so that another can wait for an item.
+        if claim.slot and claim.pauses_slot:
             await self._presence.log_reason_for_waiting(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
@@ -391,12 +405,15 @@ class BaseWorker(ABC, Generic[C]):
                 self._looked_below = True
             if self.options.until_empty and now() >= count_at:
                 began = now()
-                with suppress(Unavailable, RateLimited):  # The claim beside this reports an outage.
+                # The claim that runs at the same time reports an outage.
+                with suppress(Unavailable, RateLimited):
                     await self._stop_if_empty()
                 count_at = now() + count_again_in(now() - began)
 
     async def _stop_if_empty(self) -> None:
         queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
+        # The worker goes on if more items may come, or if some are left that it could take. It cannot take those that
+        # are assigned to others, or those that are stranded because no worker's disk can hold their files.
         if queue.left > queue.for_others + stranded_in(queue) or queue.open:
             self._stop_if_rest_lacks_store(queue)
             waits_for_others = queue.counts["held"] and not self._working
@@ -429,16 +446,21 @@ class BaseWorker(ABC, Generic[C]):
         """
         if await self._store_kept_output(lease):
             return True
+        # With finish_only, the budget is spent, and the board has granted the item only to store finished work.
         if not lease._held.grant.get("finish_only"):
             return False
         await lease._finish(release_until_budget(lease._held.attempt_log), "postponed")
         return True
 
     async def _store_kept_output(self, lease: AsyncLease) -> bool:
-        """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
+        """Complete the item with an earlier attempt's output, if this machine has kept that and it can now be stored.
+
+        Return whether the attempt has ended, which it also has if it was postponed or has failed.
+        """
         hold, space = lease._held, lease._held.workspace
         if not (found := await find_kept_output(hold, self.client._run)):
-            if problem := self._lacking_store.get(lease.key):  # The job would be paid for again, to the same end.
+            # If the item's files have lacked a store before, running the job would cost money and fail in the same way.
+            if problem := self._lacking_store.get(lease.key):
                 await self._postpone(lease, WITHOUT_STORE_DELAY, Error(problem))
             return problem is not None
         place, completion = found
@@ -451,7 +473,8 @@ class BaseWorker(ABC, Generic[C]):
                 return True
             if isinstance(error, LeaseLost | Unavailable | RateLimited):
                 raise
-            if error is hold.unfit_files and hold.grant.get("finish_only"):  # The job cannot run in its place.
+            # The kept files can never be stored, and the spent budget forbids running the job again.
+            if error is hold.unfit_files and hold.grant.get("finish_only"):
                 await self._fail(lease, error)
                 return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
@@ -502,8 +525,9 @@ class BaseWorker(ABC, Generic[C]):
         key, failures = None, 0
         files = await store_outputs(lease._held, self.client._run, {"result": result})
         while True:
-            if key is None:  # A repeat under the same key needs the same body.
-                # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
+            if key is None:  # A repeat under the same idempotency key must keep its body.
+                # While large transfers wait for their turn, the completion claims no next item. With a claim, it would
+                # wait behind the other slots' downloads, and its lease would need renewals meanwhile.
                 chains = self._claims_with_completion(claim) and not claim.session.window.has_waiting_requests
                 body = lease._held.encode_result({"result": result} | files | (given(**claim.body) if chains else {}))
             try:
@@ -515,6 +539,7 @@ class BaseWorker(ABC, Generic[C]):
                 may_pass = is_transient(error) or full
                 if not may_pass or lease._held.final_loss() or self._stopping:
                     raise
+                # After an unknown outcome, repeat that request under its key. After a full board, make a new request.
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)
                 failures += 1
@@ -626,6 +651,7 @@ class Worker(BaseWorker[ChainedClaim]):
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
+            # The job has begun to wait for other items, and the board has already taken its item back.
             if lease._held.gate.suspended_at:
                 return None
             if (delay := postponement(error)) is not None:

@@ -21,7 +21,7 @@ LEAST_PATIENCE = 10.0
 
 @dataclass
 class Patience:
-    """How long a job's outputs wait for the store. The items of a batch share it, so that they wait only once."""
+    """How long an upload of outputs waits for the attachment store. A batch has one, so that it waits only once."""
 
     seconds: float
     failing_since: float | None = None
@@ -39,7 +39,7 @@ class WorkerFiles:
 def _change_in_tree() -> str:
     """Name a file that the job has changed under `work --git`, or return "".
 
-    Only the worker's program can tell the job's changes from those that it began with.
+    This runs the `raftboard` program, which alone can tell the job's changes from those that the tree began with.
     """
     if not (program := os.environ.get("RAFTBOARD_TREE_CHECK")):
         return ""
@@ -55,12 +55,12 @@ class Workspace:
         self.inputs: Path | None = None  # Set once all files are there.
         self.outputs: Path | None = None
         self.sent = False  # An upload of outputs has begun.
-        self.moved_files = False
+        self.moved_files = False  # A piece of a file has been transferred, so the attachment store works.
         self.worker: WorkerFiles | None = None
         # Set if the outputs could not be stored: where they will be kept, and the completion that goes with them.
         self.unstored: tuple[KeptOutput, Object] | None = None
         self.inherited = False  # The directories are those of `raftboard work`.
-        self.left_to_worker = False  # That command is to store the outputs and complete the item.
+        self.left_to_worker = False  # `raftboard work` is to store the outputs and complete the item.
         self.shared_patience: Patience | None = None
         self._key, self.began = key, now()
         self._root: Path | None = None
@@ -69,7 +69,7 @@ class Workspace:
         self._lock = threading.Lock()
 
     def inherit(self, inputs: str, outputs: str) -> None:
-        """Use the directories of `raftboard work`, which also removes them. It may have been unable to make any."""
+        """Use the directories that `raftboard work` makes and removes. If it could not make one, that stays None."""
         self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
         self.inherited = True
 
@@ -107,7 +107,7 @@ class Workspace:
             return self._root / name
 
     def close(self) -> bool:
-        """Make no more directories, and say whether any are left to remove. A forked child leaves its parent's."""
+        """Make no more directories, and return whether this process has any to remove. A forked child has none."""
         self._removed = True
         return bool(self._root) and self._maker == os.getpid()
 

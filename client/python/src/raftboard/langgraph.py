@@ -1,4 +1,4 @@
-"""A LangGraph store and checkpointer on a board. They alone need the langgraph package."""
+"""A LangGraph store and checkpointer on a board. Nothing else in this package needs langgraph."""
 
 import operator
 import re
@@ -31,11 +31,12 @@ from ._search import MAX_HITS, MAX_QUERY_BYTES, Hits
 
 __all__ = ["LostUpdate", "RaftboardSaver", "RaftboardStore"]
 
-# A board's key has at most 8 segments and 256 bytes, so deeper labels go only into the hash.
+# A LangGraph namespace is a tuple of labels, and the first ones become segments of the board's key. A key has at most
+# 8 segments and 256 bytes, so further labels go only into the hash at its end.
 _LABELS_IN_KEY = 4
 _PLAIN_LABEL = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,35}")
 _ORDERINGS = {"$gt": operator.gt, "$gte": operator.ge, "$lt": operator.lt, "$lte": operator.le}
-_FEW_HITS = 10  # So many are quick to fetch one by one.
+_FEW_HITS = 10  # Up to this many hits are quick to fetch one by one.
 _MAX_FILTER_BYTES = 8192
 _warn_once = cache(log.warning)
 _Page = list[tuple[Entry, float | None]]
@@ -95,7 +96,8 @@ class RaftboardStore(BaseStore):
         for op in ops:
             _check_supported(op)
         puts = {self._key(op.namespace, op.key): op for op in ops if isinstance(op, PutOp)}
-        seen = {key: self._seen.get(key, 0) for key in puts}  # The caller has not seen this batch's reads.
+        # Take the versions before this batch's reads update them, because the caller made its puts without those reads.
+        seen = {key: self._seen.get(key, 0) for key in puts}
         results = [await self._read(board, op) for op in ops]
         for key, put in puts.items():
             await self._put(board, key, put, seen[key])
@@ -129,7 +131,7 @@ class RaftboardStore(BaseStore):
         if text and pattern_says_all and 0 < op.limit <= _FEW_HITS:
             hits = await _hits(board, text, pattern, op.limit, op.offset)
             best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
-            if len(best) == op.limit:  # The node need not sort the other items.
+            if len(best) == op.limit:  # The hits fill the page, so the items that match no word are not needed.
                 return best
             text = "" if hits is None else text
         fields = {f"value.{path}": wanted for path, wanted in (op.filter or {}).items()}
@@ -190,6 +192,7 @@ async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: 
         with _features.RANKED_SEARCH.required(), _features.SEARCH_IN_MEMBER.unless_missing():
             request = Request("GET", "find", query=query | {"text": text, "member": "value"}, wait=board._search_wait)
             return Hits.parse(await board._send(request))
+        # This is reached only if the node cannot search in a single member of the values.
         return await board.search(text, **query)
     except Error as error:
         if not _features.RANKED_SEARCH.is_missing(error):
@@ -202,7 +205,7 @@ async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: 
 async def _select(
     board: AsyncBoard, op: SearchOp | ListNamespacesOp, pattern: str, where: list[Object], **query: Any
 ) -> _Page | None:
-    """Let the node choose the page. None means that it cannot, so the caller must."""
+    """Let the node filter, sort and page the items. Return None if it cannot, so that the caller does it."""
     page: _Page = []
     try:
         if len(encode(where)) > _MAX_FILTER_BYTES:
@@ -230,7 +233,7 @@ async def _scan(board: AsyncBoard, pattern: str, where: list[Object]) -> list[En
 
 
 def _searchable(query: str) -> str:
-    """Graphs often pass a whole message as the query, so no text may be refused."""
+    """Clean and cut a query so that the node accepts it. Graphs often pass a whole message as the query."""
     text = " ".join(query.replace("\0", " ").split()).encode(errors="replace")
     if len(text) > MAX_QUERY_BYTES:
         message = f"RaftboardStore ranks by the first {MAX_QUERY_BYTES} bytes of query: pass its most telling words"

@@ -12,8 +12,8 @@ import (
 	"raftboard/internal/format/jsonscan"
 )
 
-// Mismatch is an object with a field that its struct drops, while a field of that struct stays unset.
-// Either alone is usual. Both together suggest a wrong name.
+// Mismatch describes a JSON object with a field that the Go struct lacks, while a field of that struct stays unset.
+// Either alone is usual. Both together suggest that the struct has a wrong name for the field.
 type Mismatch struct {
 	Dropped string // the name in the JSON
 	Unset   string // the path of the Go field, such as .Messages.UserPrompt
@@ -28,11 +28,12 @@ func (m *Mismatch) Error() string {
 // Mismatched checks JSON that was decoded into a T. It prefers a certain mismatch, and returns nil if there is none.
 func Mismatched[T any](text []byte) *Mismatch {
 	var value any
-	_ = json.Unmarshal(jsonscan.Outline(text), &value) // the text is empty or valid, and a number that is too large does not stop the decoder
+	// The error can be ignored. The text is empty or valid, and the decoder goes on after a number that is too large.
+	_ = json.Unmarshal(jsonscan.Outline(text), &value)
 	return mismatchIn(value, reflect.TypeFor[T](), true)
 }
 
-// mismatchIn compares decoded JSON with a type. whole says that value is all that the input has.
+// mismatchIn compares decoded JSON with a type. whole is true if the input holds no data outside value.
 func mismatchIn(value any, t reflect.Type, whole bool) (found *Mismatch) {
 	if t = pointedAt(t); decodesItself(t) {
 		return nil
@@ -66,7 +67,8 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 			continue
 		}
 		unset = slices.DeleteFunc(unset, takes)
-		if slices.ContainsFunc(fields[i+1:], takes) { // only the decoder knows which of them it has filled
+		// If several fields match the name, only the decoder knows which of them it has filled.
+		if slices.ContainsFunc(fields[i+1:], takes) {
 			continue
 		}
 		if below := mismatchIn(object[name], fields[i].Type, whole && len(object) == 1); below != nil {
@@ -99,14 +101,15 @@ func graver(first, second *Mismatch) *Mismatch {
 	return first
 }
 
-// fieldsOf includes the fields of embedded structs. outer are the structs that embed t, since one may embed itself.
+// fieldsOf lists the fields of t, including those of embedded structs. outer holds the structs that embed t.
+// It ends the recursion for a struct that embeds itself.
 func fieldsOf(t reflect.Type, outer []reflect.Type) (fields []reflect.StructField) {
 	if slices.Contains(outer, t) {
 		return nil
 	}
 	for field := range t.Fields() {
 		switch {
-		case isLeftOut(field), isLock(field.Type), isProtobuf(t) && !field.IsExported():
+		case isLeftOut(field), isLock(field.Type), isProtobuf(t) && !field.IsExported(): // no input is meant for these
 		case isEmbeddedStruct(field) && tagName(field) == "":
 			fields = append(fields, fieldsOf(pointedAt(field.Type), append(outer, t))...)
 		default:

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// remembering is a value that has the JSON from which it was decoded, as the answers in the SDKs of OpenAI and Anthropic do.
-// This file calls it an answer. Encoding it anew garbles its unions, such as the arguments of a tool call.
+// remembering is a value that keeps the JSON from which it was decoded, as the answers in the SDKs of OpenAI and Anthropic do.
+// This file calls such a value an answer. Encoding an answer anew garbles its union types, such as the arguments of a tool call.
 type remembering interface{ RawJSON() string }
 
 // Original returns the JSON from which a value was decoded. It returns nil if the value does not have it, or has changed since.
@@ -31,7 +31,7 @@ func isAnswer(t reflect.Type) bool {
 	return reflect.PointerTo(pointedAt(t)).Implements(reflect.TypeFor[remembering]())
 }
 
-// wrapsAnswer recognizes a struct that has RawJSON only from a field that it embeds, which may be nil.
+// wrapsAnswer reports whether t is a struct that embeds an answer. Its RawJSON then comes from that field, which may be nil.
 func wrapsAnswer(t reflect.Type) bool {
 	if t = pointedAt(t); t.Kind() != reflect.Struct {
 		return false
@@ -44,7 +44,7 @@ func wrapsAnswer(t reflect.Type) bool {
 	return false
 }
 
-// garbled checks that an answer can be read back from what encoding/json makes of it.
+// garbled returns a Loss if an answer cannot be read back from what encoding/json makes of it, and otherwise nil.
 func garbled(answer reflect.Value) *Loss {
 	decoded := reflect.New(answer.Type())
 	text, err := json.Marshal(receiver(answer).Interface())

@@ -24,7 +24,7 @@ func Compare(value, decoded any) *Loss {
 	return walk{decoded: true}.compare(reflect.ValueOf(value), reflect.ValueOf(decoded))
 }
 
-// Dropped checks a value that was encoded for a reader of any type. It returns nil if the encoding has all of it.
+// Dropped checks a value without decoding it, for when the reader's type is unknown. It returns nil if the encoding has all of the value.
 func Dropped(value any) *Loss {
 	return walk{}.compare(reflect.ValueOf(value), reflect.ValueOf(value))
 }
@@ -34,8 +34,8 @@ const maxDepth = 1000
 
 // walk compares a value with its decoded copy, part by part.
 type walk struct {
-	decoded bool // otherwise, both sides are the same value
-	// Inside a type that decodes itself, what is hidden and which type an interface holds are its own business.
+	decoded bool // the second value is a decoded copy; if false, the walk compares the value with itself
+	// ownDecoder is set inside a type that decodes itself. There, unexported fields and a changed type in an interface are no loss.
 	ownDecoder bool
 	depth      int
 }
@@ -80,7 +80,8 @@ func (w walk) compareOwnEncoding(was, now reflect.Value) *Loss {
 	if !w.decoded || decodesItself(was.Type()) {
 		return nil
 	}
-	return w.compareParts(was, now) // such as a secret that encodes itself as asterisks
+	// The type encodes itself but has no decoder, so it may come back changed, like a secret that encodes itself as asterisks.
+	return w.compareParts(was, now)
 }
 
 func (w walk) compareParts(was, now reflect.Value) *Loss {
@@ -107,7 +108,7 @@ func (w walk) compareFields(was, now reflect.Value) *Loss {
 		field := was.Type().Field(i)
 		var loss *Loss
 		switch {
-		case isLeftOut(field), isLock(field.Type), was.Field(i).IsZero():
+		case isLeftOut(field), isLock(field.Type), was.Field(i).IsZero(): // these have nothing to lose
 		case field.IsExported(), isEmbeddedStruct(field):
 			loss = w.compare(was.Field(i), now.Field(i))
 		case !w.ownDecoder && !isProtobuf(was.Type()):
@@ -141,7 +142,8 @@ func (w walk) compareEntries(was, now reflect.Value) *Loss {
 			return &Loss{Problem: "has a key that is not valid UTF-8; use strings.ToValidUTF8"}
 		}
 		other := now.MapIndex(key)
-		if !other.IsValid() && encodesItself(key) { // a time comes back as the same instant, but as another key
+		// A key such as a time.Time comes back as the same instant, but is no longer equal as a map key. Its value is then compared with itself.
+		if !other.IsValid() && encodesItself(key) {
 			other = value
 		}
 		if loss := w.compare(value, other); loss != nil {

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// receiver is the value whose methods the encoder sees.
+// receiver returns the value on which encoding/json looks for methods: the address of v if it has one, and otherwise v.
 func receiver(v reflect.Value) reflect.Value {
 	if v.CanAddr() && v.Kind() != reflect.Pointer {
 		return v.Addr()
@@ -53,7 +53,8 @@ func pointedAt(t reflect.Type) reflect.Type {
 	return t
 }
 
-// hiddenByEmbedding finds a field that is lost because its struct has inherited the encoder of another, as from time.Time.
+// hiddenByEmbedding finds a field that is lost because its struct embeds a type such as time.Time. The struct inherits the encoder
+// of that type, which writes none of the other fields.
 func hiddenByEmbedding(v reflect.Value) *Loss {
 	if v.Kind() != reflect.Struct || !v.CanInterface() {
 		return nil

@@ -114,7 +114,7 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 			made, err = a.request(ctx, f, cred)
 			return made.Text, err
 		})
-		made.Text = "" // the output may end up in a log
+		made.Text = "" // the secret goes only to the file, because standard output may end up in a log
 		joinWith, loginWith = "--join-file "+hint.Quote(f.out.path), "--file "+hint.Quote(f.out.path)
 	} else {
 		made, err = a.request(ctx, f, cred)
@@ -161,7 +161,7 @@ func (a *app) explainStore(ctx context.Context) {
 	}
 	for _, n := range status.GetNodes() {
 		switch store := n.GetAttachments(); {
-		case store == nil:
+		case store == nil: // this node has reported no store
 		case store.Configured:
 			a.console.Warn("Each new node must also share the store of attached files: --attachments %s", hint.Quote(store.Location))
 		case store.Files > 0:
@@ -207,6 +207,7 @@ func (a *app) signIn(ctx context.Context) error {
 		if err := a.remote.SignIn(); err != nil {
 			return err
 		}
+		// The current profile wins over the default directory. But without --endpoints, a node of another cluster there is an ambiguity.
 		if p := a.g.ProfileInUse(); p != nil && hasEndpoints {
 			return nil
 		} else if p != nil {
@@ -222,7 +223,8 @@ func (a *app) signIn(ctx context.Context) error {
 	return a.g.SignInAsLocalNode(dir)
 }
 
-// refuseTwoClusters does not guess between the current profile and a node of another cluster that runs in dir.
+// refuseTwoClusters returns an error if a node runs in dir and belongs to another cluster than the current profile.
+// The user could mean either cluster.
 func refuseTwoClusters(ctx context.Context, current profile.Profile, dir string) error {
 	if node, err := transport.ReadLocalAccess(dir); err == nil && current.Foreign(node.TLS.CA) && cli.Listens(ctx, []string{node.Endpoint}) {
 		return exitcode.Usagef("add --data-dir "+hint.Quote(dir)+" for the node's cluster, or --profile "+current.Name+" for the profile's",

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 )
 
-// stringFile is where invite writes its string in a container that has no shell to redirect the output.
+// stringFile is the file of --out, to which invite writes its string. A container may have no shell to redirect the output.
 type stringFile struct {
 	path     string
 	ifExists string

@@ -68,7 +68,8 @@ func (a *app) checkLoginFlags() error {
 }
 
 func (a *app) login(ctx context.Context, login invite.Invitation) error {
-	if a.g.Typed("endpoints") { // RAFTBOARD_ENDPOINTS is probably left over from another cluster
+	// Only the flag replaces the string's addresses. RAFTBOARD_ENDPOINTS is probably left over from another cluster.
+	if a.g.Typed("endpoints") {
 		login.Endpoints = a.g.Endpoints
 	}
 	cfg := client.DefaultConfig()
@@ -116,7 +117,7 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 	return a.welcome(p, you)
 }
 
-// describeLogin asks the cluster for all that a profile holds but its name and the cluster's.
+// describeLogin asks the cluster for the contents of a profile. It leaves the profile's name and the cluster's name empty.
 func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, you *boardpb.Actor, err error) {
 	c, err := client.Dial(cfg)
 	if err != nil {
@@ -126,21 +127,24 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 	if you, err = c.Cluster().WhoAmI(ctx); err != nil {
 		return p, nil, err
 	}
-	if _, _, err := c.OwnCredential(ctx, you); errors.Is(err, client.ErrUnauthenticated) { // a read checks that it is still valid
+	// This read makes the cluster check that the credential is still valid.
+	if _, _, err := c.OwnCredential(ctx, you); errors.Is(err, client.ErrUnauthenticated) {
 		return p, nil, err
 	}
-	urls := c.Cluster().HTTPURLs(ctx) // first, because it waits until a new node is among the members
+	urls := c.Cluster().HTTPURLs(ctx) // this comes before Membership, because it waits until a new node is among the members
 	members, err := c.Cluster().Membership(ctx, true)
 	if err != nil {
 		return p, nil, err
 	}
-	for try := 0; try < 2 && len(urls) < len(members.Endpoints); try++ { // a new connection to a far node takes longer than one search
+	// If some URLs are missing, ask again. Connecting to a far node can take longer than one call of HTTPURLs waits.
+	for try := 0; try < 2 && len(urls) < len(members.Endpoints); try++ {
 		if more := c.Cluster().HTTPURLs(ctx); len(more) > len(urls) {
 			urls = more
 		}
 	}
 	p = profile.Profile{ClusterID: members.ClusterID, Principal: you.GetPrincipal(), Endpoints: cfg.Endpoints, URLs: urls}
-	// If no address is a member's own, this machine probably cannot reach those, as behind NAT.
+	// The profile follows the members' own addresses only if the login has used at least one of them. Otherwise this machine
+	// probably cannot reach those addresses, as behind NAT.
 	others := slices.DeleteFunc(slices.Clone(cfg.Endpoints), func(addr string) bool { return slices.Contains(members.Endpoints, addr) })
 	if len(others) < len(cfg.Endpoints) {
 		p.FollowMembers, p.Fixed, p.Endpoints = true, others, slices.Concat(members.Endpoints, others)
@@ -148,8 +152,8 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 	return p, you, nil
 }
 
-// nameProfile chooses the name, and returns what the user must be told about it. Only the flag --profile
-// replaces the login of another cluster or principal, whose token may exist nowhere else.
+// nameProfile sets p.Name, and returns what the user must be told about the choice. It takes a name that holds the login of
+// another cluster or principal only if the flag --profile asks for that, because that login's token may exist nowhere else.
 func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 	// holder describes the other login that a profile holds. It returns "" if the new login may take the name.
 	holder := func(name string) string {
@@ -157,7 +161,7 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 		_, absent := os.Lstat(old.Dir)
 		isFree := absent != nil || errors.Is(err, profile.ErrMissing)
 		if isFree || err == nil && sameLogin(old, *p) {
-			return "" // Save reports a directory that cannot be entered
+			return "" // if Lstat has failed because a directory cannot be entered, Save reports that
 		}
 		if err != nil { // a newer release may have written it
 			return "one that this raftboard cannot read"
@@ -200,7 +204,7 @@ func sameLogin(one, other profile.Profile) bool {
 	return one.ClusterID == other.ClusterID && one.Principal == other.Principal
 }
 
-// renewed names the profile that a new login is the successor of, or "". Among several, the current one comes first.
+// renewed returns the name of a saved profile with the same cluster and principal as p, or "". It prefers the current profile.
 func (a *app) renewed(p profile.Profile) string {
 	current, _ := a.store.Current() // what cannot be read is not renewed
 	names, _ := a.store.Names()
@@ -212,7 +216,7 @@ func (a *app) renewed(p profile.Profile) string {
 	return ""
 }
 
-// describe tells the logins of a user apart.
+// describe names a login by its principal and cluster, so that a user can tell it from the others.
 func describe(p profile.Profile) string {
 	return p.Principal + " at " + cmp.Or(p.Cluster, strings.Join(p.Endpoints, ", "))
 }

@@ -9,12 +9,12 @@ import (
 
 const loginVariable = "RAFTBOARD_LOGIN"
 
-// loginString finds the text of the string.
+// loginString returns the login string from the argument, --file, RAFTBOARD_LOGIN or the terminal.
 func (a *app) loginString(args []string, file string) (string, error) {
 	switch {
 	case len(args) > 0 && file != "":
 		return "", exitcode.Usagef("leave out one of them", "both a string and --file were given")
-	case len(args) > 0 || file != "":
+	case len(args) > 0 || file != "": // ReadInvitation reads it below
 	case cli.Getenv(loginVariable) != "":
 		return cli.Getenv(loginVariable), nil
 	case a.console.StdinTerminal:

@@ -44,7 +44,7 @@ func (a *app) completingNames(c *cobra.Command) *cobra.Command {
 
 // CompleteProfiles offers the names of the profiles.
 func CompleteProfiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	names, _ := profile.UserStore().Names() // a shell wants no error
+	names, _ := profile.UserStore().Names() // a shell's completion cannot show an error
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
@@ -129,8 +129,8 @@ func (a *app) show(_ context.Context, args []string) error {
 	if err != nil {
 		return refused(err)
 	}
-	current, _ := a.store.Current() // a named profile does not depend on it
-	id, _ := p.TokenID()            // Open has checked it
+	current, _ := a.store.Current() // a profile can be shown even if it is unknown which one is current
+	id, _ := p.TokenID()            // Open has checked the token
 	object := profileObject(p, name == current)
 	object.Add("credential", id)
 	table := &render.Table{Columns: render.Cols("SETTING", "VALUE")}
@@ -161,7 +161,7 @@ func (a *app) logout(_ context.Context, args []string) error {
 		return err
 	}
 	a.console.Warn("Its token stays valid. To end it on every machine, an operator runs: raftboard token revoke %s", cmp.Or(id, "ID"))
-	others, _ := a.store.Names() // these only lead to advice
+	others, _ := a.store.Names() // errors are ignored here, because only advice depends on these reads
 	if current, _ := a.store.Current(); current == "" && len(others) > 0 {
 		a.console.Warn("No profile is current now; raftboard profile use NAME chooses one of %s", strings.Join(others, ", "))
 	}

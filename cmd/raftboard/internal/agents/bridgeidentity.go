@@ -35,8 +35,8 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 		_, passed := os.LookupEnv(cli.VariableOf(f))
 		value := cli.Getenv(cli.VariableOf(f))
 		workerSetsIt := value != "" || passed && name != "board"
-		// A host may drop empty variables. If the worker has a credential, the other flags of the identity are
-		// cleared all the same, so that parts of two identities are never mixed.
+		// The worker passes an empty variable to clear a flag, but a host may drop empty variables. So if the worker has a credential,
+		// every identity flag takes its variable's value, even an empty one. Parts of two identities are then never mixed.
 		if workerSetsIt || hasCredential && slices.Contains(identity, name) {
 			if err := f.Value.Set(value); err != nil {
 				return nil, err
@@ -49,8 +49,8 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 	return &item, nil
 }
 
-// sessionName makes a name for one session of a user, such as ann-k3x7q, so that sessions which share a
-// configuration see each other's writes and get their own messages.
+// sessionName makes a name for one session of a user, such as ann-k3x7q. A view hides what was written under the caller's own name,
+// so sessions that share a configuration need different names to see each other's writes, and to get their own messages.
 func sessionName(user string) string {
 	const longestName, random = 48, 5
 	return user[:min(len(user), longestName-random-1)] + "-" + strings.ToLower(rand.Text()[:random])

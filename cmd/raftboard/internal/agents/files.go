@@ -26,8 +26,8 @@ raftboard files view /shared_memory/log.txt`},
 		a.filesDeleteCommand(), a.filesRenameCommand(), a.filesNoticeCommand(), a.filesInstructionsCommand())
 }
 
-// file sends an operation on files and prints what it says, which ends with the files that others
-// changed.
+// file sends an operation on shared files, and prints the board's answer. That text ends with a list of the files that
+// others have changed.
 func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
 	r, err := a.remote.Apply(ctx, cmd)
 	if err != nil {
@@ -67,7 +67,7 @@ ID@VERSION shows an earlier version.`,
 				return err
 			case !raw:
 				return a.console.PrintResult(r, r.GetFile().GetText())
-			case r.GetFile().GetDeleted(), r.GetValueGone(): // no output would pass for an empty file
+			case r.GetFile().GetDeleted(), r.GetValueGone(): // this is an error, because empty output would look like an empty file
 				message, _, _ := strings.Cut(r.GetFile().GetText(), "\n")
 				return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, message, a.console.Hint("{files-view} lists the files there are"))
 			case r.GetFile().GetPath() == "":
@@ -79,7 +79,7 @@ ID@VERSION shows an earlier version.`,
 	return c
 }
 
-// earlierFile prints a version of a file, which is a read and no operation on it.
+// earlierFile prints an earlier version of a file. Unlike a view of the current version, that is a plain read, which changes nothing.
 func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView, raw bool) error {
 	id, _, _ := strings.Cut(op.Path, "@")
 	if _, is := state.ParseFileID(id); !is {

@@ -67,11 +67,12 @@ board, name and credentials from the worker's variables, whatever its own flags 
 			if a.console.StdinTerminal {
 				a.console.Warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
 			}
-			// A dead host must not end the process before it has given its leases back.
+			// If the host dies, a write to it raises SIGPIPE. That must not end this process before it has given its leases back.
 			signal.Ignore(syscall.SIGPIPE)
 			return bridge.Serve(ctx, a.console.Stdin, a.console.Stdout)
 		}})
-	c.PersistentPreRunE = func(cmd *cobra.Command, args []string) error { // the root checks the variables
+	// The root command's hook checks the environment variables. Its errors must reach the host too.
+	c.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		err := c.Root().PersistentPreRunE(cmd, args)
 		if err != nil && cmd == c {
 			return a.explainToHost(cmd.Context(), o, err)

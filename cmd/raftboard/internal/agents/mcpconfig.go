@@ -64,7 +64,8 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	if err == nil && a.g.As != "" {
 		_, err = a.g.WhoAmI()
 	}
-	if err == nil && !strings.HasPrefix(o.url, "http://") { // a profile's cluster has TLS
+	// A profile's cluster always has TLS, so no profile applies to a plain http:// address.
+	if err == nil && !strings.HasPrefix(o.url, "http://") {
 		err = a.remote.SignIn()
 	}
 	server := mcpconfig.Server{Token: a.g.Token != "" && a.g.TokenFile == ""}
@@ -109,7 +110,8 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or %s", hint.Local.Export("GEMINI_CLI_TRUST_WORKSPACE", "true"))
 	}
 	p := a.g.ProfileInUse()
-	// The host would send the token to any server at --url, whereas the command line sends it only to the profile's cluster.
+	// foreign means that --url names no node of the profile, and that the user has not chosen that profile with --profile. The advice
+	// then does not point to the profile's token, because the host would send it to whatever server is at --url.
 	foreign := p != nil && !a.g.Typed("profile") && !slices.ContainsFunc(p.URLs, func(own string) bool { return sameServer(own, o.url) })
 	needsProfileToken := server.Token && p != nil && a.g.TokenFile == p.TokenFile()
 	if needsProfileToken && !foreign {
@@ -150,8 +152,8 @@ func sameServer(one, other string) bool {
 	return a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host)
 }
 
-// bridgeCommand repeats the flags of this command line. Its paths are absolute, because a host has
-// its own directory and PATH.
+// bridgeCommand returns the command with which a host starts the bridge, "raftboard mcp". It repeats the flags of this command line.
+// Its paths are absolute, because a host has its own directory and PATH.
 func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 	binary, err := lastingPath()
 	if err != nil {
@@ -179,8 +181,8 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 	return command, nil
 }
 
-// profileToPin keeps an agent with this cluster when its user switches profiles, or gives the name to another
-// cluster. A user without profiles needs no pin.
+// profileToPin returns the value of --profile for the bridge. That value keeps an agent with this cluster when its user switches
+// profiles, or reuses the profile's name for another cluster. It is "" for a user without profiles, who needs no such flag.
 func (a *app) profileToPin() string {
 	if p := a.g.ProfileInUse(); p != nil {
 		return p.Pin()

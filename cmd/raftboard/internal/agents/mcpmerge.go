@@ -23,7 +23,7 @@ func (a *app) mergeMCPConfig(ctx context.Context, host mcpconfig.Host, server mc
 	switch {
 	case !o.merge:
 		return exitcode.Usagef("add --merge", "--file says where --merge writes")
-	case fileGiven:
+	case fileGiven: // path is already the value of --file
 	case o.hook:
 		path = filepath.Join(top, mcpconfig.HookFile)
 	default:
@@ -89,10 +89,10 @@ func (a *app) noteSwitchedOff(path string, merged mcpconfig.Merged) {
 	}
 }
 
-// updateSharedHook keeps an earlier hook in the project's shared settings from contradicting the new one. It does not
-// remove that hook, because others may rely on it.
+// updateSharedHook updates a raftboard hook that the project's shared settings already have, so that it does not contradict
+// the new hook in the user's own settings. It does not remove the shared hook, because others may rely on it.
 func (a *app) updateSharedHook(path string, server mcpconfig.Server) error {
-	text, _ := a.console.In.Text(path) // most projects have none
+	text, _ := a.console.In.Text(path) // most projects have no such file
 	server.WorkTree = ""
 	config := mcpconfig.Hooks(server)
 	if mcpconfig.MentionsHook(string(text)) {
@@ -104,7 +104,8 @@ func (a *app) updateSharedHook(path string, server mcpconfig.Server) error {
 	return nil
 }
 
-// portable fits a server to a file that others will pull, and warns of what still belongs to this machine or user.
+// portable adapts a server's configuration for a file that Git tracks, and that others will therefore use.
+// It warns of the parts that still work only for this machine or user.
 func (a *app) portable(server mcpconfig.Server, path string) mcpconfig.Server {
 	server.WorkTree = ""
 	if len(server.Command) == 0 {
@@ -117,6 +118,7 @@ func (a *app) portable(server mcpconfig.Server, path string) mcpconfig.Server {
 	} else {
 		personal = append(personal, "path to "+binaryName)
 	}
+	// The range starts at the second word, so server.Command[i] is the word before value.
 	for i, value := range server.Command[1:] {
 		if flag := server.Command[i]; filepath.IsAbs(value) || flag == "--profile" && value != profile.None {
 			personal = append(personal, flag)

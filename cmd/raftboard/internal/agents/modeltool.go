@@ -18,8 +18,8 @@ import (
 // the answer.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
 	agent := &toolset.Agent{Loops: &lease.Loops{}, Dir: ".", Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
-	// Under --require-finish the tools serve the worker's one item, as those of "raftboard mcp" do. Other jobs may
-	// claim more keys.
+	// If the worker runs with --require-finish, the tools serve only its one item, as those of "raftboard mcp" do. Without that flag
+	// a job may claim more keys, so the tools are bound to the item only for a completion that has files to attach.
 	item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
 	inWorkersLoop := err == nil && item.Loop == a.g.Loop
 	if inWorkersLoop && (cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" || completesWithFiles(item, name, input)) {
@@ -38,7 +38,8 @@ func completesWithFiles(item lease.Handle, tool string, input []byte) bool {
 	return completesItem && len(job.ListFiles(cli.Getenv("RAFTBOARD_OUT"))) > 0
 }
 
-// runTool lets the client's own tools bypass the catalog, which would cut their waits short.
+// runTool runs a tool. It calls the tools of package client directly, because the catalog would cut their waits short.
+// All other tools go through the catalog.
 func (a *app) runTool(ctx context.Context, agent *toolset.Agent, name string, input []byte) (*client.Observation, error) {
 	if !slices.ContainsFunc(append(client.Tools(), client.MemoryTools()...), func(t client.Tool) bool { return t.Name == name }) {
 		return toolset.NewCatalog().Call(ctx, agent, name, input)
@@ -52,7 +53,8 @@ func (a *app) runTool(ctx context.Context, agent *toolset.Agent, name string, in
 		use = loop.UseTool
 	}
 	seen, err := use(modeltext.WithFace(ctx, modeltext.Tools), name, input)
-	if errors.Is(err, client.ErrNeedsLoop) { // hosts rely on exit code 0 whenever there is a text for the model
+	// This error only warns, because hosts rely on exit code 0 whenever there is a text for the model.
+	if errors.Is(err, client.ErrNeedsLoop) {
 		a.console.Warn("error: %s needs a loop: open one with raftboard loop open --ttl 1h, and give it to every call of this agent with --loop", name)
 		return seen, nil
 	}

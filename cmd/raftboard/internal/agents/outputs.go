@@ -13,8 +13,8 @@ import (
 	"raftboard/internal/gateway/toolset"
 )
 
-// outputs uploads the files in RAFTBOARD_OUT for bb_finish. Hosts cut a call after about a minute, so an upload
-// goes on without its call, and the next call waits for it unless the files have changed.
+// outputs uploads the files in RAFTBOARD_OUT for the tool bb_finish. An agent's host aborts a tool call after about a minute, so the
+// upload goes on in the background. The next call waits for that upload, or starts a new one if the files have changed.
 type outputs struct {
 	mu      sync.Mutex
 	listed  []job.File
@@ -49,6 +49,7 @@ func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Compl
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case got := <-o.pending:
+		// If the upload has failed, try to leave the completion to the worker, which can wait longer for the store.
 		if o.pending = nil; got.err != nil && job.LeaveCompletion(dir, op) == nil {
 			return nil, fmt.Errorf("%w; %w", got.err, toolset.ErrLeftToWorker)
 		}

@@ -71,12 +71,12 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 	return c
 }
 
-// whyEmpty explains an empty view. It asks for the smallest view that includes the caller's own entries, to
-// see whether there are any.
+// whyEmpty explains an empty view. A view normally hides the caller's own entries, so this asks for the smallest view that
+// includes them, to see whether there are any.
 func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts client.ReadOptions) string {
 	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, About: q.About, Mine: true, LimitTokens: view.MinTokens}, opts)
 	switch {
-	case err != nil: // an older node cannot count them
+	case err != nil: // an older node cannot include the caller's entries
 		return "what you wrote is left out"
 	case all.GetText() == "" && q.About != "":
 		return "no valid entry has any of these words"

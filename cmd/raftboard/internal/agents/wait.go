@@ -48,11 +48,14 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 				}
 			}
 			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after, Stay: stay}
+			// An argument with a colon watches something other than files. For those, Resume reports all that the loop has not seen yet,
+			// and not only the changes from now on. An explicit --after 0 turns that off.
 			op.Resume = (after > 0 || !c.Flags().Changed("after")) && slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, ":") })
 			send := func() (*boardpb.Result, error) {
 				return l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}})
 			}
 			r, err := send()
+			// Below feature level 2 the board refuses Resume, so the wait is sent again without it.
 			if op.Resume && client.CodeOf(err) == boardpb.Code_CODE_NOT_ACTIVE {
 				if op.Resume = false; after == 0 {
 					a.console.Warn("warning: below feature level 2, only changes from now on count; give --after to miss none")

@@ -42,7 +42,8 @@ func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remot
 		if givenFlag(fs) == "" {
 			return appendOne(c, args)
 		}
-		if len(args) == 0 && g.Typed("key") && g.TLS.Cert == "" { // as people know it from post; without --cert it names no key file
+		// People who know post --from write the key as --key. Here that flag names the TLS key file, but without --cert it cannot mean that.
+		if len(args) == 0 && g.Typed("key") && g.TLS.Cert == "" {
 			args, g.TLS.Key = []string{g.TLS.Key}, ""
 		}
 		switch usage := console.Hint("{append-from $key}", "findings/notes"); {
@@ -74,7 +75,7 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 		if folder, err = newFolderSource(f.path); err != nil {
 			return err
 		}
-		name, _, _ = folder.choose() // until the board has been read
+		name, _, _ = folder.choose() // provisional: load.prepare chooses again once it has read the board
 	}
 	common.Key, common.Source = key, cmp.Or(common.Source, name)
 	file, err := a.readRows(ctx, f)
@@ -99,7 +100,7 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 	return l.report(skipped)
 }
 
-// noteSkipped prints one line for each reason, and returns the whole list for -o json.
+// noteSkipped prints one line for each reason why files of a folder were skipped. It returns the whole list for -o json.
 func (a *app) noteSkipped(all []backlogfile.Skipped) (list []render.Object) {
 	paths, warn := map[string][]string{}, map[string]func(string, ...any){}
 	for _, s := range all {

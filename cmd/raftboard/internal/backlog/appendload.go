@@ -42,9 +42,9 @@ type load struct {
 	mu       sync.Mutex        // for reading several keys at once
 	versions map[string]uint64 // the newest that was read or written; 0 if the key is absent
 	onBoard  []bool            // by row
-	outdated []string          // the refs of entries that an earlier form of the input had
+	outdated []string          // the refs of entries that came from this input, which no longer has them
 
-	ofOtherFolder []string // the refs of entries whose source could be taken for this folder
+	ofOtherFolder []string // the refs of entries that seem to come from another folder of the same name
 
 	rowsOfKey                    int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
 	added, existing, invalidated int
@@ -131,6 +131,7 @@ func refusedAt(row *boardpb.Append, err error) error {
 // those that exist, which saves a read for each new key. If the listing fails, as for a token that does not
 // reach the pattern, it returns all keys.
 func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
+	// The condition never changes: with few keys, the loop is skipped.
 	for after := ""; len(l.keys) > cli.ListPage; {
 		page, _, err := l.board.List(ctx, pattern, cli.ListPage, after, client.ReadOptions{})
 		if err != nil {
@@ -151,6 +152,8 @@ func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
 // catchUp reads what some distinct keys have gained since they were last read or written.
 func (l *load) catchUp(ctx context.Context, keys []string) error {
 	return concurrent.Each(len(keys), state.MaxTxn, func(n int) error {
+		// The history is read backwards, a page at a time. known is the newest version seen earlier, at which the reading stops.
+		// before is the oldest version read so far, and 0 for the first page.
 		for known, before, more := uint64(0), uint64(0), true; more; {
 			page, _, err := l.board.History(ctx, keys[n], cli.ListPage, before, client.ReadOptions{})
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
@@ -225,6 +228,7 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
 		}
+		// Stop if an earlier batch already has this row's key.
 		if err != nil || cmp.Or(batchOf[row.Key], b) != b {
 			return all, keys, err
 		}
@@ -265,7 +269,7 @@ func (l *load) send(ctx context.Context) error {
 		switch refused, isRefusal := errors.AsType[*exitcode.Refused](err); {
 		case err == nil:
 			most, lastWrite = min(most+1, rowsAtOnce), time.Now()
-		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE:
+		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE: // no row is at fault, so err ends the load
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 			before := l.existing
 			if err = l.catchUp(ctx, keys); l.existing > before { // another load is adding these rows
@@ -275,6 +279,7 @@ func (l *load) send(ctx context.Context) error {
 					Hint: "give the load a key of its own, or try for longer with --wait 10m"}
 			}
 		case l.rowsOfKey > state.MaxTxn && (refused.Result.Code == boardpb.Code_CODE_NOT_ACTIVE || refused.Result.Code == boardpb.Code_CODE_LIMIT_TXN):
+			// The cluster does not take so many rows of one key in a transaction.
 			l.rowsOfKey, err = state.MaxTxn, nil
 		case most > 1:
 			most, err = (len(batches[0].rows)+1)/2, nil

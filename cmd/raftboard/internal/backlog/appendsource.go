@@ -27,7 +27,7 @@ type folderName struct {
 	text      string
 	unchanged bool     // the folder still has the text of some entry
 	lacking   []string // the refs of the entries whose text the folder lacks
-	foreign   bool     // no edit of a file explains some lacking entry, so that entry may be another folder's
+	foreign   bool     // for some lacking entry, the file was not edited afterwards, so the entry may be another folder's
 }
 
 func (n *folderName) isUsed() bool { return n.unchanged || len(n.lacking) > 0 }
@@ -49,6 +49,8 @@ func newFolderSource(path string) (*folderSource, error) {
 	top, inRepository := workpath.TopAbove(root)
 	s, name := &folderSource{root: root}, ""
 	for dir := root; name == "" || dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		// The usual name is the path from the nearest directory that contains the working directory and, in a repository, its top.
+		// It has at least one segment.
 		if !isWithin(here, dir) || inRepository && !isWithin(top, dir) {
 			s.usual = len(s.names)
 		}
@@ -89,7 +91,7 @@ func (s *folderSource) editedSince(place string, wallMs int64) bool {
 	return err == nil && info.ModTime().UnixMilli()+slackMs >= wallMs
 }
 
-// owns tells whether the folder was loaded under one of its names. The shorter the name, the more evidence that takes.
+// owns tells whether this folder was loaded under s.names[i]. The shorter the name, the more evidence that takes.
 func (s *folderSource) owns(i int) bool {
 	switch n := s.names[i]; {
 	case !n.isUsed():

@@ -12,7 +12,9 @@ type app struct {
 	remote    *cli.Remote
 	completer cli.Completer
 
-	endPost func() // lets a waiting step end the job again; see beginPost
+	// While a post runs inside a job, "raftboard step --wait-for" must not suspend that job. beginPost blocks such steps,
+	// and endPost lets them go on.
+	endPost func()
 }
 
 // Commands returns the top-level commands of this package.

@@ -29,7 +29,8 @@ raftboard needs claims/total`,
 		Args: cli.KeyOrOwnItem,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			if form := a.console.Out.Form; !a.console.Out.Machine() {
-				defer func() { a.console.Out.Form = form }() // so that a refusal goes only to standard error
+				// The form is restored before an error is printed, so that a refusal goes only to standard error.
+				defer func() { a.console.Out.Form = form }()
 				a.console.Out.Form = render.FormLines
 			}
 			list := &needsList{app: a, board: b, key: cli.KeyOf(args), printed: map[string]bool{}}
@@ -116,7 +117,8 @@ func (n *needsList) printPattern(ctx context.Context, pattern string) error {
 	return nil
 }
 
-// comingAfter finds the items that match a pattern and also come after it. They do not wait for each other.
+// comingAfter finds the items that match a pattern and also have it in their After list. Such items do not wait for each other,
+// so they are no prerequisites.
 func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string]bool, error) {
 	keys := map[string]bool{}
 	q := &wirepb.LeasesQuery{Pattern: pattern, Limit: cli.ListPage, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
@@ -134,7 +136,7 @@ func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string
 	}
 }
 
-// print takes nil for an item that is no longer on the board.
+// print prints one prerequisite, unless it has been printed already. item is nil if the board no longer has it.
 func (n *needsList) print(key string, item *wirepb.ItemResult) error {
 	if n.printed[key] {
 		return nil

@@ -42,7 +42,7 @@ func joined(own, common []string) []string {
 	return append(own, common...)
 }
 
-// isSteered tells whether an item uses what only feature level 3 has.
+// isSteered tells whether an item has an After list or an assignee. Both need feature level 3.
 func isSteered(item *boardpb.Item) bool { return len(item.After) > 0 || item.Assignee != "" }
 
 func (a *app) postCommand() *cobra.Command {
@@ -105,7 +105,8 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if err != nil {
 				return err
 			}
-			// This command's --key hides the global one, which names the TLS key, so it serves both.
+			// This command's --key hides the global flag of that name, which gives the TLS key file. So each value may be either that file or
+			// the template of --from. With --from, it is the template if it has a placeholder or is the only value.
 			for _, key := range keys {
 				if from.path != "" && (strings.Contains(key, "{") || len(keys) == 1) {
 					from.template = key
@@ -200,8 +201,8 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 	return name
 }
 
-// post offers one item. A plain item is sent as a set, which works at every feature level. The board
-// would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
+// post posts one item. An item without options is sent as a set, which works at every feature level. The board would accept
+// that set in a namespace that holds no items too, so the namespace's mode is checked first.
 // A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
 	identical, result := mode.identical || mode.child, mode.result
@@ -226,13 +227,15 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	if !isPlain || at < 0 {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}
 	} else {
-		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY") // the client names the job only in an enqueue
+		// Name the job that posts, if there is one. The client does that by itself only for an enqueue.
+		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY")
 	}
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules()
 	r, err := a.sendPost(ctx, cmd)
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && isPlain {
-		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set}) // the job's name needs feature level 4, and an enqueue level 2
+		// Fall back on a bare set. Naming the job needs feature level 4, and an enqueue needs level 2.
+		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set})
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE && !mode.child {
 		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
@@ -269,14 +272,16 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	return err
 }
 
-// uploadInput sends nothing for an item that the board would refuse because it exists.
+// uploadInput uploads the files of an item. It sends nothing if the item exists, so that the board would refuse the post.
 func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File, identical bool) ([]*boardpb.Attachment, error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return nil, err
 	}
-	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""                                       // a job posts again after a wait
-	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !mayRepeat { // Upload reports a failure
+	// A job runs again from the top after a wait, and then repeats its posts.
+	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""
+	// An error of Get is ignored, because Upload meets it too and reports it.
+	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !mayRepeat {
 		return nil, a.postedAlready(key, false)
 	}
 	return transfer.Write{Key: key, Files: files}.Upload(ctx, a.remote, a.console)

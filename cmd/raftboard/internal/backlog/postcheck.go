@@ -26,7 +26,7 @@ type backlogCheck struct {
 	schema   *state.Schema
 	settings *boardpb.BoardSettings
 	level3   bool         // the cluster is at feature level 3 or above
-	left     *wirepb.Room // nil from a node before 0.3.0
+	left     *wirepb.Room // the room that is left in the cluster's budgets; nil from a node before 0.3.0
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
@@ -57,7 +57,8 @@ func (c *backlogCheck) items(list *postList) error {
 				list.patterns[entry] = true
 			}
 		}
-		// A done item has one more version and the earlier states of its lease, unless its namespace removes it.
+		// Estimate the bytes that finishing the item adds: one more version, and the earlier states of its lease.
+		// A namespace that removes done items does not grow.
 		if space := c.schema.Find(item.Key); space.KeepDone == 0 && space.KeepDoneMs == 0 {
 			list.growth[i] = uint16(400 + len(item.Key))
 		}
@@ -122,7 +123,7 @@ func (c *backlogCheck) explain(list *postList, areChildren bool) {
 	if strings.Count(pattern, "/") > 1 || strings.HasSuffix(pattern, "**") {
 		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern %s", hint.Quote(pattern))
 	}
-	if areChildren { // retention spares them until their parent has read the results
+	if areChildren { // the board keeps done children until their parent has read the results, so the next note does not apply
 		return
 	}
 	if space := c.schema.Find(list.keys.first); space.KeepDoneMs > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
@@ -144,6 +145,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		growth += uint64(list.growth[i])
 	}
 	wanted := fit.BoardBytes + fit.Bytes + growth
+	// tight tells whether the items fit, but take more than four fifths of what is left.
 	tight := func(bytes uint64, left *uint64) bool {
 		fits := !fit.OverBoard && !fit.OverBudget
 		return fits && left != nil && bytes > *left/5*4
@@ -155,7 +157,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		sizes = fmt.Sprintf("the new items take %s of the cluster's disk budget, and %s are left", render.Bytes(fit.Bytes), render.Bytes(*fit.DiskLeft))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {disk-budget} raises it if the nodes have the space; ")
 	case fit.OverBudget, tight(fit.Memory, fit.MemoryLeft):
-		field, growth = boardpb.FieldMemoryBudget, 0 // the price of an unfinished item includes finishing it
+		field, growth = boardpb.FieldMemoryBudget, 0 // the memory that is charged for an unfinished item already covers finishing it
 		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left",
 			render.Bytes(asInStatus(fit.Memory)), render.Bytes(asInStatus(*fit.MemoryLeft)))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
@@ -193,7 +195,8 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	return nil
 }
 
-// asInStatus converts memory from the unit of live bytes, in which a node gives its room, to that of the budget.
+// asInStatus converts live bytes, in which a node reports its free memory, to the figure that the budget and "raftboard status" use.
+// That figure is a quarter higher.
 func asInStatus(liveBytes uint64) uint64 { return liveBytes + liveBytes/4 }
 
 // inMemory is how many of an entry's bytes count against the memory budget.
@@ -232,7 +235,7 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 	return nil
 }
 
-// nameLargestBoard only improves a budget's refusal, so it adds nothing if the status cannot be read.
+// nameLargestBoard adds to a budget's refusal which board takes the most room. It adds nothing if the status cannot be read.
 func (c *backlogCheck) nameLargestBoard(ctx context.Context, r *boardpb.Result) {
 	status, _ := c.a.remote.AskStatus(ctx, true)
 	size := (*wirepb.BoardRow).GetMemoryBytes
@@ -256,7 +259,7 @@ func (c *backlogCheck) mostBoardBytes() uint64 {
 // differentHint says how to post a row whose key is taken by another value.
 func (c *backlogCheck) differentHint(key string) string {
 	again := "run the command again"
-	if !c.level3 { // such a board counts the row as posted, and would skip it
+	if !c.level3 { // below feature level 3, the board counts the row as posted, and would skip it in another run
 		again += " with --afresh, which also repeats the rows that were finished and removed"
 	}
 	edit := ""

@@ -14,7 +14,7 @@ import (
 // postMode says how one item is posted.
 type postMode struct {
 	identical, child bool
-	result           *resultFlags // nil unless the post waits for it
+	result           *resultFlags // nil unless the post waits for the item's result
 }
 
 // isInJob tells whether this command runs inside a job, whose item can be the parent of what it posts. Call it
@@ -39,14 +39,14 @@ func applyAsk(name string, order *cli.ItemFlags, from *fromFlags) error {
 	return nil
 }
 
-// beginPost keeps a waiting step of the same job from ending the job's process until endPost is called. Call
-// it only after reading the input, which may be piped from that very step.
+// beginPost keeps "raftboard step --wait-for" in the same job from suspending the job, which would end this process, until endPost is
+// called. Call beginPost only after reading the input, which may be piped from that very step.
 func (a *app) beginPost(ctx context.Context) (err error) {
 	a.endPost, err = job.OwnStepDir().PassGate(ctx)
 	return err
 }
 
-// sendPost sends a child under its parent's lease.
+// sendPost sends the command that posts an item. A child goes through Board.Enqueue, which sends it under its parent's lease.
 func (a *app) sendPost(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if !cmd.GetEnqueue().GetChildren() {
 		return a.remote.Apply(ctx, cmd)

@@ -19,7 +19,8 @@ func (c *backlogCheck) dropEndedPatterns(ctx context.Context, list *postList) er
 	if list.Done.Len() == 0 || len(list.patterns) == 0 {
 		return nil
 	}
-	byStart := map[string][]state.Pattern{} // a file may have a pattern for each of thousands of groups
+	// A file may have thousands of patterns, so they are indexed by their text before the first *.
+	byStart := map[string][]state.Pattern{}
 	for text := range list.patterns {
 		if pattern, why := state.ParsePattern(text); why == "" {
 			start, _, _ := strings.Cut(text, "*")
@@ -44,7 +45,8 @@ func (c *backlogCheck) dropEndedPatterns(ctx context.Context, list *postList) er
 	}
 	for _, item := range list.all() {
 		for _, pattern := range matching(item.Key) {
-			if !slices.Contains(item.After, pattern) { // a pattern ignores the items that wait for it
+			// A row that is posted and matches the pattern keeps it in force, unless that row itself waits for the pattern.
+			if !slices.Contains(item.After, pattern) {
 				delete(ended, pattern)
 			}
 		}

@@ -36,7 +36,7 @@ func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
 	return nil
 }
 
-// placeholders take as much room in a request as the files will.
+// placeholders returns stand-ins for files that are not uploaded yet. They take as much room in a request as the real attachments will.
 func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
 	for _, f := range files {
 		digits := strings.Repeat("0", 64)
@@ -45,8 +45,8 @@ func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
 	return list
 }
 
-// postWithFiles uploads files only for the rows that the board lacks. If the board removes an item meanwhile,
-// it refuses that row, whose files have no ticket to prove an upload. Another pass then uploads them.
+// postWithFiles posts the rows, and uploads files only for those that the board lacks. If the board removes an item meanwhile, it
+// refuses that row, because files that were not uploaded have no ticket, the proof of an upload. Another pass then uploads them.
 func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts client.PostAllOptions) (client.Posted, error) {
 	for earlier, refusedRow := 0, -1; ; {
 		posted, err := c.postPass(ctx, list, opts, refusedRow < 0)
@@ -62,7 +62,7 @@ func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts c
 }
 
 // postPass posts each row as soon as its files, and those of the rows before it, have arrived. The files of a row that
-// was posted before are only hashed, so that the board can tell whether they differ.
+// was posted before are only hashed, so that the board can tell whether they differ. first is false for a repeated pass.
 func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client.PostAllOptions, first bool) (client.Posted, error) {
 	u, uploads := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]*transfer.Upload, list.Len())
 	u.Patience = opts.WaitForRoom
@@ -77,12 +77,15 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 			isUnsent[i] = true
 		}
 		for i, files := range list.files {
-			if !isUnsent[i] { // the board skips such a row even after a purge, but not if somebody has deleted it
+			// An earlier run has sent this row. The board skips it even after a purge, so the first pass only hashes its files, which the
+			// second argument of Add asks for. But if somebody has deleted the item, a later pass must upload them.
+			if !isUnsent[i] {
 				uploads[i] = u.Add(files, onBoard[i] || first)
 			}
 		}
 		for _, i := range unsent {
-			mayBeRedone := opts.Child && !first // a child of an earlier start runs again with the new files
+			// If the parent has started afresh, a child from its earlier start runs again, and needs the new files.
+			mayBeRedone := opts.Child && !first
 			uploads[i] = u.Add(list.files[i], onBoard[i] && !mayBeRedone)
 		}
 		if !first {
@@ -117,7 +120,8 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 	return posted, err
 }
 
-// rowsOnBoard asks for each key, because a token may reach no pattern that covers them all.
+// rowsOnBoard tells for each row with files whether its item exists. It reads each key by itself, because a token may
+// reach no pattern that covers them all.
 func (c *backlogCheck) rowsOnBoard(ctx context.Context, list *postList) ([]bool, error) {
 	const readsAtOnce = 32
 	keys, onBoard := make([]string, 0, list.Len()), make([]bool, list.Len())

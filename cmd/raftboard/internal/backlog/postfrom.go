@@ -45,7 +45,7 @@ func (a *app) postFromAdvice(f fromFlags, argument string) string {
 type fromFlags struct {
 	path, template string
 	queue          string // of --to
-	isFolder       bool   // only append reads one
+	isFolder       bool   // path is a folder, which only append --from accepts
 	read           backlogfile.Options
 	post           client.PostAllOptions
 }
@@ -97,7 +97,8 @@ func (f *fromFlags) setDelimiter(text string) error {
 	return nil
 }
 
-// reword adapts a message of the reader to append. It replaces whole phrases, because a column may be named "posted".
+// reword rewrites a message of package backlogfile, which speaks of posting, for append --from. Only that command sets SharedKeys.
+// It replaces whole phrases, because a column may be named "posted".
 func (f *fromFlags) reword(text string) string {
 	if !f.read.SharedKeys {
 		return text
@@ -142,7 +143,8 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		return err
 	}
 	list := &postList{File: file, ctx: ctx, flags: order, isLeased: check.isLeased}
-	if file.KeyOfID != nil { // the ids of prerequisites become keys only in a known queue
+	// An id of a prerequisite is completed to a key only if that key is in a leased namespace. So the check must know the namespace first.
+	if file.KeyOfID != nil {
 		if err := check.expectNamespace(ctx, file.KeyOfID("id"), boardpb.Mode_MODE_LEASED); err != nil {
 			return err
 		}
@@ -210,7 +212,8 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
 	}
-	if posted.Existing > 0 && !f.post.Child { // a parent posts its children again after each wait
+	// Existing children get no note, because it is normal that a parent posts them again after each wait.
+	if posted.Existing > 0 && !f.post.Child {
 		isSameBatch := posted.New+posted.Different == 0 && f.queue == ""
 		defer a.noteExisting(ctx, b, list.keys.String(), f.path, isSameBatch)
 	}
@@ -237,7 +240,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 }
 
 // limitGarbage lets the heap grow by a fifth plus 24 MiB between collections, where Go would let it double. The keys
-// of a long list have no pointers, so a collection costs little. Go takes only a percentage, which must follow the heap.
+// of a long list have no pointers, so a collection costs little. Go takes only a percentage, so this recomputes it as the heap changes.
 func limitGarbage(ctx context.Context) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
@@ -290,7 +293,8 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 			a.console.Warn("note: the rows stay in memory (%v); set %s to a folder with room for them", cause, spool.DirVariable())
 		})
 	}
-	f.read.Stopped = ctx.Err // a second Ctrl-C would leave the temporary copy of a workbook behind
+	// The first Ctrl-C must stop the read. A second one would end the process, and leave the temporary copy of a workbook behind.
+	f.read.Stopped = ctx.Err
 	if f.isFolder {
 		file, err = backlogfile.ReadFolder(ctx, f.path, f.read)
 	} else {

@@ -21,8 +21,8 @@ type postList struct {
 	isLeased func(key string) bool
 	ended    map[string]bool   // the after patterns that match only rows which are done
 	files    [][]transfer.File // of each row; nil if none has any
-	names    *rowNames         // under --to
-	err      error             // why the method all stopped early
+	names    *rowNames         // gives the rows their generated keys; nil without --to
+	err      error             // the error that has ended an iteration over all()
 
 	// backlogCheck.items fills in the rest.
 	keys     keyPattern
@@ -53,7 +53,8 @@ func (l *postList) settleFlags() {
 	l.flags.Needs, l.flags.After = l.prerequisites(l.flags.Needs), l.prerequisites(l.flags.After)
 }
 
-// prerequisites leaves out what is done. It also completes ids with a slash, which the file's reader took for whole keys.
+// prerequisites removes the entries that are done already. It also turns an id with a slash into its key, if the file's reader
+// has taken that id for a whole key although no item can have it.
 func (l *postList) prerequisites(entries []string) []string {
 	for i, id := range entries {
 		if l.KeyOfID != nil && !l.isLeased(id) && l.isLeased(l.KeyOfID(id)) {
@@ -78,7 +79,7 @@ func (l *postList) all() iter.Seq2[int, *boardpb.Item] {
 	}
 }
 
-// keyPattern makes a pattern that matches some keys, and as little else as is easy to say.
+// keyPattern makes a pattern that matches all the keys that were added: their common prefix up to a slash, followed by * or **.
 type keyPattern struct {
 	first, prefix string
 	slashes       int // the most that a key has

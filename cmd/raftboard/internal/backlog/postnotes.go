@@ -14,7 +14,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxUnmatchedReads bounds what a note may cost for a file in which each row has a pattern of its own.
+// maxUnmatchedReads limits the reads of noteUnmatched, for a file in which each row has a pattern of its own.
 const maxUnmatchedReads = 200
 
 func isPattern(entry string) bool { return strings.Contains(entry, "*") }
@@ -71,7 +71,8 @@ func unmatchedPatterns(l *boardpb.Lease) (unmatched []string) {
 	return unmatched
 }
 
-// noteExisting is for somebody who posts a backlog again in order to undo a cancel, or to run it again.
+// noteExisting advises somebody who posts a backlog again in order to undo a cancel, or to run it again. A post does neither.
+// isSameBatch says that every row was on the board already, with the same value.
 func (a *app) noteExisting(ctx context.Context, b *client.Board, pattern, file string, isSameBatch bool) {
 	queue, _, _ := b.Queue(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
 	if n := queue.GetCounts().GetCancelled(); n > 0 {

@@ -20,6 +20,7 @@ func (a *app) resultToAwait(wanted bool, from fromFlags) (*resultFlags, error) {
 	case !wanted:
 		return nil, nil
 	case hasLimit:
+		// --result and --from share the flag --wait, whose value is stored in WaitForRoom.
 		return &resultFlags{wait: from.post.WaitForRoom}, nil
 	case a.g.Typed("timeout"): // whoever types it expects the command to end by then
 		return &resultFlags{wait: a.g.Timeout}, nil

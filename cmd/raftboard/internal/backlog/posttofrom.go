@@ -38,7 +38,7 @@ func (n *rowNames) apply(item *boardpb.Item) {
 
 func (n *rowNames) of(key string) string {
 	number, found := strings.CutPrefix(key, n.prefix)
-	row, _ := strconv.Atoi(number) // 0 is no row
+	row, _ := strconv.Atoi(number) // an error gives 0, and rows count from 1
 	if !found || row < 1 || row > n.rows {
 		return key
 	}
@@ -52,7 +52,7 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 		return client.Posted{}, list.err
 	}
 	list.names = &rowNames{prefix: f.queue + unnamedRow, rows: list.Len() + list.Done.Len()}
-	posted := client.Posted{Existing: list.Len()} // if an earlier attempt of the job has posted all
+	posted := client.Posted{Existing: list.Len()} // this stands if send is never called
 	send := func(key func(int) string) (err error) {
 		list.names.key = key
 		opts := f.post
@@ -62,6 +62,7 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 	}
 	if !f.post.DryRun && isJobOfItem(ctx, check.board) {
 		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, client.PostToOptions{Child: f.post.Child}, send)
+		// The key is set if PostToFunc has called send. It does not do that if an earlier attempt of the job has posted all rows.
 		if list.names.key != nil {
 			return posted, err
 		} else if err != nil {
@@ -113,7 +114,8 @@ func (a *app) firstName(ctx context.Context, b *client.Board, digest string, row
 	return itemname.Reserve(rows), err
 }
 
-// warnOfLastRows is for a run whose last request got no answer. If that arrived, the board has no unfinished run to continue.
+// warnOfLastRows warns if the request that got no answer may have held the last rows. If it did arrive, the board counts the run
+// as finished, and another run would post all rows again instead of continuing it.
 func (a *app) warnOfLastRows(list *postList, posted client.Posted) {
 	last, err := list.Item(list.Len() - 1)
 	if left := list.Len() - posted.New - posted.Existing; err == nil && left <= state.MaxEnqueue {

@@ -25,7 +25,8 @@ func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f r
 	return a.printResultOf(ctx, key, 0, f)
 }
 
-// printResultOf waits for the item that a key had at the revision since, and prints nothing but its result.
+// printResultOf waits for an item, and prints nothing but its result. since is the revision of the post, or 0 if that is unknown.
+// It tells the item from a later one under the same key.
 func (a *app) printResultOf(ctx context.Context, key string, since uint64, f resultFlags) error {
 	a.endPost()
 	item, err := a.awaitResultOf(ctx, key, since, f.wait)

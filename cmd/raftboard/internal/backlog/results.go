@@ -132,7 +132,7 @@ func (f resultFlags) download(ctx context.Context, items ...*wirepb.ItemResult) 
 	return f.files.Fetch(ctx, versions...)
 }
 
-// resultTotals counts what a listing met.
+// resultTotals counts the items of a listing. An item is incomplete if the board no longer has its input or its result.
 type resultTotals struct {
 	done, incomplete, withheld int
 	removed                    *wirepb.RemovedCount
@@ -280,10 +280,10 @@ func (a *app) warnWithheld(items int) {
 	}
 }
 
-// isLost tells a result that the board no longer has from one that it does not show to this caller.
+// isLost reports whether the board no longer has the result. A result that is only withheld from this caller is not lost.
 func isLost(item *wirepb.ItemResult) bool { return item.ResultGone && !item.ResultWithheld }
 
-// isDone is also true of the items of an older node, which lists done ones only and names no status.
+// isDone reports whether an item is done. No status counts as done, because an older node lists only done items, and sends no status.
 func isDone(item *wirepb.ItemResult) bool {
 	return item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE || item.Status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
 }
@@ -329,7 +329,8 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 		if gone {
 			return "(gone)"
 		}
-		if len(files) > 0 { // a stream may have printed its header already, so they get no column
+		// The files go into the value's cell. They get no column, because the table's header may have been printed already.
+		if len(files) > 0 {
 			return strings.TrimSpace(value.Text() + " [" + transfer.Text(files) + "]")
 		}
 		return value.Text()
@@ -343,7 +344,9 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 		cells = append(cells, item.Status.Word(), reasonOf(item))
 	}
 	cells = append(cells, sumCells(item, r.flags.sums)...)
-	if item.Landing != nil { // a stream may have printed its header already, so the cell explains itself
+	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,
+	// so the cell's text must be clear by itself.
+	if item.Landing != nil {
 		r.table.Columns = append(r.table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
 		cells = append(cells, attempttext.Landing(item.Landing, attempttext.FewFiles))
 	}

@@ -40,7 +40,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			return sheet.print(item)
 		}
 	}
-	onBoard := 0 // counted first, because an item that is removed later is still printed
+	// onBoard is the number of items that can still be printed. It is counted before the following begins, because an item
+	// that is removed after that is printed all the same.
+	onBoard := 0
 	if f.count > 0 || f.untilEmpty {
 		queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
 		if err != nil {
@@ -67,7 +69,8 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	explain := a.waitExplainer(ctx, b, pattern)
 	opts.Counted = func(queue *wirepb.QueueAnswer) {
 		notDone, _ := jsonform.Unfinished(queue.GetCounts())
-		if notDone+queue.GetCounts().GetDone() == 0 && !f.untilEmpty { // without it, there is only one count
+		// Without --until-empty the queue is counted only once, so this note is not repeated.
+		if notDone+queue.GetCounts().GetDone() == 0 && !f.untilEmpty {
 			a.console.Warn("waiting: no item matches %s yet", pattern)
 		}
 		last = queue

@@ -169,7 +169,7 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 	if s.landings {
 		row = append(row, landingCells(item.Landing)...)
 	}
-	if s.files { // no name has a line break
+	if s.files { // line breaks can separate the files, because no file's name has one
 		for _, files := range [][]*boardpb.Attachment{item.InputAttachments, item.Attachments} {
 			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
 		}
@@ -195,7 +195,7 @@ func hasFiles(item *wirepb.ItemResult) bool {
 	return len(item.Attachments)+len(item.InputAttachments) > 0
 }
 
-// landingCells name only a commit that has landed, so that the column can go to Git as it is.
+// landingCells returns the cells of a landing. The commit is given only if it has landed, so that a script can pass that column to Git.
 func landingCells(l *wirepb.Landing) []string {
 	commit, count := "", ""
 	if l.GetStage() == landnote.Landed {

@@ -37,7 +37,8 @@ func (s *resultSpool) add(item *wirepb.ItemResult) error {
 	return nil
 }
 
-// sortByPosting keeps the order of keys among items without a position, which are the oldest.
+// sortByPosting sorts the results in the order in which their items were posted. The oldest items may have no recorded position.
+// They come first, and stay in the order of their keys.
 func (s *resultSpool) sortByPosting() {
 	slices.SortFunc(s.index, func(a, b spooled) int {
 		return cmp.Or(cmp.Compare(a.postedPos, b.postedPos), cmp.Compare(a.offset, b.offset))

@@ -11,9 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// explainSuspended sets the Reason of each item whose job is waiting or sleeping, so that a table or CSV says
-// so. items is the page that follows the key after. JSON is left alone, because programs take its reason for a
-// failure.
+// explainSuspended sets the Reason of each item whose job is waiting or sleeping, so that a table or CSV says so.
+// items is one page of results, and the parameter after is the key at which the page before it ended.
+// JSON output is left alone, because programs take a reason there for a failure.
 func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, after string, items []*wirepb.ItemResult) error {
 	if a.console.Out.Machine() && a.console.Out.Form != render.FormCSV {
 		return nil
@@ -21,6 +21,7 @@ func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, af
 	candidates, last := map[string]*wirepb.ItemResult{}, ""
 	for _, item := range items {
 		isPutOff := item.Status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || item.Status == boardpb.ItemStatus_ITEM_STATUS_DELAYED
+		// Only an item that has been claimed before, and so has a generation, can have a suspended job.
 		if isPutOff && item.Generation > 0 {
 			candidates[item.Key], last = item, item.Key
 		}

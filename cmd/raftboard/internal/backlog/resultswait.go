@@ -55,7 +55,8 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	return nil
 }
 
-// waitExplainer returns a function that says once for each reason why triggers, disks or people keep a wait from ending.
+// waitExplainer returns a function to call with each count of the queue. That function says why the wait goes on: a question to a
+// person, files that fit no worker's disk, or items that triggers have yet to post. It gives each reason once.
 func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string) func(*wirepb.QueueAnswer) {
 	var saidOwed, saidFeeders, saidStranded bool
 	var saidQuestion string
@@ -101,7 +102,8 @@ const namedReasons = 10
 
 // explainNotDone gives the reasons of the first few items that keep a queue from being done.
 func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern string, queue *wirepb.QueueAnswer) error {
-	// The queue names the causes, which may lie outside the pattern, but no cancelled item that nothing needs.
+	// The queue's answer lists the items that hold it up, which may lie outside the pattern. It omits a cancelled item that nothing
+	// needs, so the pattern's own parked and cancelled items are read too.
 	causes := queue.GetParked()
 	own, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, Limit: namedReasons,
 		States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}, client.ReadOptions{})

@@ -12,8 +12,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// expectNamespace adds to the check's schema the namespace that a node under dev --any-key will declare for a
-// key or pattern. Such a node says that an undeclared key is not found, where any other refuses to read it.
+// expectNamespace adds to the check's schema the namespace that a node under dev --any-key will declare for a key or pattern.
+// It recognizes such a node by reading an undeclared key: that node answers "not found", while any other refuses the read.
 func (c *backlogCheck) expectNamespace(ctx context.Context, key string, mode boardpb.Mode) error {
 	pattern, _, nested := strings.Cut(key, "/")
 	bareQueue := !nested && mode == boardpb.Mode_MODE_LEASED
@@ -27,10 +27,10 @@ func (c *backlogCheck) expectNamespace(ctx context.Context, key string, mode boa
 	if p, why := state.ParsePattern(pattern); why != "" || len(c.schema.Meets(p)) > 0 {
 		return nil
 	}
-	// A key that exists shows that somebody has declared its namespace since the schema was read.
+	// A successful read counts too. It shows that somebody has declared the key's namespace since the schema was read.
 	_, _, err := c.board.Get(ctx, sample, client.ReadOptions{})
 	if accepted := err == nil || errors.Is(err, client.ErrNotFound); !accepted {
-		return ctx.Err() // the check refuses the key in its own words
+		return ctx.Err() // usually nil: the caller's check then refuses the key for lack of a namespace
 	}
 	if len(c.settings.Namespaces) >= state.MaxNamespaces {
 		return cli.Refusal(boardpb.Code_CODE_LIMIT_NAMESPACES,

@@ -9,8 +9,8 @@ import (
 // This file refuses CSV and TSV that can be read in two ways, where a wrong guess would lose rows.
 // A title is a line above the header.
 
-// checkTitle refuses a table whose title may be the header of a single column, with the delimiter
-// inside its cells. A column name in a flag, or a flag for the layout, settles the question.
+// checkTitle refuses a table that may really have a single column. The supposed title would then be its header, and the
+// supposed delimiter would be text in its cells. A column name in a flag, or a flag for the layout, settles the question.
 func (r *reader) checkTitle(l layout) error {
 	delimiter := l.header.rest.delimiter
 	settledByFlag := l.named > 0 || r.opts.Delimiter != ""
@@ -35,8 +35,8 @@ func (r *reader) checkTitle(l layout) error {
 		"the file is ambiguous: %s may be the header of a single column, or a title above a table with %q between its columns", quote(first.cells[0]), delimiter)
 }
 
-// checkSwallowed refuses a record of several lines if those lines are rows by themselves. That is
-// what becomes of a file without quoting in which one cell starts with a quote and a later one ends with one.
+// checkSwallowed refuses a record of several lines if those lines look like rows by themselves. Such a record arises in a file
+// without quoting, if one cell happens to start with a quote and a cell in a later line ends with one.
 func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns int) error {
 	first, rest, _ := strings.Cut(strings.TrimSuffix(record, "\n"), "\n")
 	separator := string(delimiter)
@@ -60,7 +60,8 @@ func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns
 			continue
 		}
 		likeProse := strings.HasPrefix(text[len(start):], separator+" ")
-		// Commas are common in text, and CSV is quoted as a rule, so it takes more evidence than TSV.
+		// Commas are common in prose, and CSV usually has quoting. So in CSV a line counts as a row only if its first cell also
+		// resembles that of the first line, and no space follows the delimiter.
 		if delimiter == '\t' || shapeOf(start) == shapeOf(label) && !likeProse {
 			rows++
 		}
@@ -81,7 +82,7 @@ func (t *tally) addSpanning(line int, cells []string) {
 	}
 }
 
-// noteSpanning reports every cell of several lines, because checkSwallowed cannot tell all of them from rows between stray quotes.
+// noteSpanning reports the cells that span several lines. Some may really be rows between stray quotes, which checkSwallowed has missed.
 func (r *reader) noteSpanning(cells tally) {
 	if cells.rows == 0 {
 		return

@@ -21,7 +21,7 @@ const (
 // a cell (5" disk) or, with LazyQuotes, lets an unclosed quote swallow the following rows.
 type scanner struct {
 	window
-	text      string // what is left of the view while a record is read
+	text      string // while a record is read, the unread rest of the window, which is the part of the input in memory
 	line      int    // the line at which the window starts
 	delimiter byte
 	trim      bool // drop the spaces around cells that are not quoted
@@ -36,7 +36,7 @@ func (s *scanner) skipTo(line int) {
 	for s.line < line && s.more() {
 		if s.isSheet {
 			if _, err := s.next(nil); err != nil {
-				return // the next read meets it again
+				return // the next read meets the same error, and reports it
 			}
 		} else if end := strings.IndexByte(s.view(), '\n'); end >= 0 {
 			s.skip(end + 1)
@@ -94,7 +94,8 @@ func (s *scanner) cell() (string, error) {
 				return strings.ReplaceAll(body[:end], `""`, `"`), nil
 			}
 		}
-		if s.delimiter != '\t' || s.quoting == QuotingStandard { // many programs write TSV without any quoting
+		// The quote is not closed properly. That is an error, except in TSV, which many programs write without any quoting.
+		if s.delimiter != '\t' || s.quoting == QuotingStandard {
 			within := ""
 			if !s.seesEnd() && closingQuote(body) < 0 {
 				within = fmt.Sprintf(" within %d bytes, the most that a row may take", s.r.limits.rowBytes)

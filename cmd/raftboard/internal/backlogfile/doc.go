@@ -6,11 +6,11 @@
 // (template.go), a priority and an assignee (read.go), and prerequisites (needs.go).
 // ReadFolder (folder.go) makes a row of each text file instead. Package backlog also appends such items as findings.
 //
-// The library gives the stored cells of a sheet. A survey of its XML (workbooksurvey.go) finds where they differ from
-// what the author saw (workbooknotes.go), and the merges, links and hidden cells that workbooklayout.go applies.
+// The xlsx library gives the stored cells of a sheet. A survey of the sheet's XML (workbooksurvey.go) finds where they differ from
+// what the author saw (workbooknotes.go). It also finds the merges, links and hidden cells, which workbooklayout.go applies.
 //
-// The input is read once, into a spool. The parsers see it through a window (window.go), and the items go to
-// another spool (file.go), so that only the keys take memory.
+// The input is read once, into a spool: a buffer that moves to disk when it grows large. The parsers see it through a window
+// (window.go), and the items go to another spool (file.go), so that only the keys take memory.
 //
 // The package does not talk to a board. An error names its line, and every guess that could change
 // the items is reported in File.Notes. Where a wrong guess would lose rows, the file is refused (ambiguous.go).

@@ -50,7 +50,7 @@ func (r *reader) isDone(cells []string) (done bool) {
 	for _, test := range r.doneIf {
 		for cell := range cellsOf(cells, test.cell) {
 			switch {
-			case cell == "", cell == "NaN", cell == "NaT": // a data frame writes an empty cell so
+			case cell == "", cell == "NaN", cell == "NaT": // an empty cell matches nothing; a data frame writes one as NaN or NaT
 			case slices.Contains(test.values, "*") && !meansNothing(cell), slices.Contains(test.values, foldValue(cell)):
 				test.matched, done = true, true
 			case len(test.others) < shown && !slices.Contains(test.others, cell):
@@ -61,12 +61,12 @@ func (r *reader) isDone(cells []string) (done bool) {
 	return done
 }
 
-// meansNothing knows what databases, programs and people write where a row has no date or mark.
+// meansNothing recognizes what databases, programs and people write in a cell that has no value.
 func meansNothing(cell string) bool {
 	return slices.Contains([]string{"null", `\n`, "none", "nan", "na", "<na>", "n/a", "#n/a", "-", "false", "[]", "{}"}, strings.ToLower(cell))
 }
 
-// noteUnmatchedConditions shows a typing error, which would make finished work run again.
+// noteUnmatchedConditions warns of a --done-if that matches no row. It may have a typing error, which would make finished work run again.
 func (r *reader) noteUnmatchedConditions() {
 	for _, test := range r.doneIf {
 		if !test.matched && len(test.others) > 0 {

@@ -23,7 +23,7 @@ type File struct {
 
 	Skipped    []Skipped  // of a folder
 	Repeated   int        // the rows that Options.SharedKeys left out
-	identities keyset.Set // under that option, the key and the hash of each row
+	identities keyset.Set // with Options.SharedKeys, each row's key followed by the hash of its value
 
 	records *spool.Spool // an encoded item for each row, done or not
 	ends    []int64      // the offset at which each record ends, after a leading 0
@@ -40,7 +40,7 @@ func (f *File) Line(i int) int { return int(f.lines[f.rows[i]]) }
 // Item returns a new copy of an item.
 func (f *File) Item(i int) (*boardpb.Item, error) { return f.row(int(f.rows[i])) }
 
-// Find returns the item with a key and a value, however that is spelled. It needs Options.SharedKeys.
+// Find returns the index of the item with a key and a value, in any JSON spelling of that value. It needs Options.SharedKeys.
 func (f *File) Find(key string, value []byte) (i int, found bool) {
 	row, isRow := f.identities.Find(key + hash([]byte(canonical(string(value)))))
 	i, found = slices.BinarySearch(f.rows, uint32(row))

@@ -41,14 +41,17 @@ func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 		return nil, err
 	}
 	top, inRepository := workpath.TopAbove(root)
-	for dir := root; !inRepository && dir != filepath.Dir(dir); dir = filepath.Dir(dir) { // as in an unpacked archive
+	// top is the folder at which Git's ignore rules begin. Outside a repository, as in an unpacked archive, that is the highest
+	// folder with a .gitignore.
+	for dir := root; !inRepository && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, ".gitignore")); err == nil {
 			top = dir
 		}
 	}
+	// An empty top means that no rules above root apply. An error of Ignored is dropped here, because readDir meets and reports it.
 	if top == "" || opts.NoIgnore || top == root {
 		top = ""
-	} else if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] { // readDir reports a failure
+	} else if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] {
 		top = ""
 		r.noteLoss("Git ignores this folder, but you have named it, so only the rules inside it apply")
 	}
@@ -59,7 +62,7 @@ func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 	return r.result(), nil
 }
 
-// readDir reads one folder below root. Git's rules begin at top, which is "" until there are any.
+// readDir reads the folder root/within. top is the folder at which Git's ignore rules begin, or "" if none apply yet.
 func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	dir := filepath.Join(root, within)
 	entries, err := os.ReadDir(dir)
@@ -119,7 +122,8 @@ func (r *reader) textOf(path string) string {
 	raw := one.newSpool()
 	raw.Append(data)
 	found := surveyOf(one.windowOn(raw))
-	if found.invalid+found.nul > 0 { // a folder may have files in UTF-8 beside older ones
+	// --encoding applies only to a file that is not plain UTF-8, because a folder may mix UTF-8 with an older encoding.
+	if found.invalid+found.nul > 0 {
 		one.opts.Encoding = r.opts.Encoding
 	}
 	decoded, err := one.decode(one.windowOn(raw), found)
@@ -141,7 +145,8 @@ func (r *reader) textOf(path string) string {
 	return ""
 }
 
-// addParts cuts a long text behind a paragraph, a line or a word, if one ends in the second half of a part.
+// addParts adds a text as one item, or as several if it exceeds partBytes. It cuts after a paragraph, a line or a word,
+// if one ends in the second half of the part.
 func (r *reader) addParts(text string) error {
 	for line := 1; text != ""; {
 		end := min(len(text), partBytes)

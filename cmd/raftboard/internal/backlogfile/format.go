@@ -39,7 +39,7 @@ func (r *reader) detectFormat(text window) (Format, error) {
 		return CSV, nil
 	case ".tsv", ".tab":
 		return TSV, nil
-	case ".json", ".jsonl", ".ndjson": // each of these names is used for both forms
+	case ".json", ".jsonl", ".ndjson": // people use each of these for both an array and JSON Lines, which readJSON tells apart
 		return JSON, nil
 	}
 	trimmed := strings.TrimSpace(text.view())
@@ -73,7 +73,7 @@ func isJSONPerLine(text window) bool {
 	return true
 }
 
-// startsJSON tells whether text is one JSON value, or the start of one if more text follows.
+// startsJSON tells whether text is one JSON value. If whole is false, more text follows, and it tells whether text is an unfinished value.
 func startsJSON(text string, whole bool) bool {
 	if whole {
 		return json.Valid([]byte(text))

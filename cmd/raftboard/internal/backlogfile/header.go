@@ -36,10 +36,11 @@ type layout struct {
 	titles   []record // records above the header
 	named    int      // required columns that the header has
 	sampled  int      // records of the sample below the header
-	matching int      // those of them that are as wide as a header of several columns
+	matching int      // the sampled records that are as wide as the header; 0 if the header has only one column
 	err      error    // the fault that ended the sample
 }
 
+// score ranks layouts: first by the required columns found, then by having several columns, then by matching records, then by width.
 func (l layout) score() []int {
 	return []int{l.named, min(width(l.header.cells), 2), l.matching, width(l.header.cells)}
 }
@@ -49,7 +50,8 @@ func (r *reader) findLayout(text window, format Format) layout {
 	s, candidates := scanner{window: text, line: 1, quoting: r.opts.Quoting}, delimiters
 	if format == TSV {
 		candidates = "\t"
-		if len(r.required()) > 0 { // the names will show whether the file has tabs at all
+		// A file may be called TSV and have another delimiter. If the user has named columns, those names show which one is right.
+		if len(r.required()) > 0 {
 			candidates += delimiters
 		}
 	}
@@ -136,8 +138,8 @@ func (r *reader) countNamed(cells []string) (n int) {
 	return n
 }
 
-// countTitles finds the header by its shape. A title is narrower than the table, and it either
-// has one cell a line or is set off by a blank line.
+// countTitles returns the number of records above the header, which it finds by its shape. Titles are narrower than the table,
+// and either have only one cell each or are followed by a blank line.
 func countTitles(sample []record) (titles int) {
 	widest := 0
 	for i, rec := range sample[:min(len(sample)-1, maxTitleRecords+1)] {

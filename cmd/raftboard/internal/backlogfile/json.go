@@ -18,8 +18,8 @@ type jsonRows struct {
 	*reader
 	text      window
 	line      int    // at which the window starts
-	finite    []byte // the document that was checked last
-	nonFinite tally
+	finite    []byte // the value that was checked last, with NaN and Infinity replaced
+	nonFinite tally  // the rows that had NaN or Infinity
 }
 
 // readJSON reads the elements of one array, or a sequence of documents.
@@ -133,7 +133,8 @@ func (j *jsonRows) readRowsOf(line int, document part) error {
 	return nil
 }
 
-// readRowsOfLarge is readRowsOf for a document that is larger than the window. It takes a pass for each segment of the path.
+// readRowsOfLarge is readRowsOf for a document that is larger than the window, the part of the input in memory.
+// It scans the text once for each segment of the path in Options.RowsFrom.
 func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 	if !j.startsWith("{") && !j.startsWith("[") {
 		return j.syntaxError(lead)

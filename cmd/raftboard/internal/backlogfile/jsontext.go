@@ -85,7 +85,7 @@ func appendFinite(dst []byte, text string) (_ []byte, replaced bool) {
 
 // compact returns a copy of valid JSON without the white space between its tokens.
 func compact(text string) []byte {
-	if strings.Contains(text, "\n") { // indentation can be most of the text
+	if strings.Contains(text, "\n") { // indentation can be most of the text, so do not allocate its full length
 		return append([]byte(nil), appendCompact(nil, text)...)
 	}
 	return appendCompact(make([]byte, 0, len(text)), text)
@@ -117,7 +117,8 @@ func canonical(text string) string {
 		return text[:1] + strings.Join(members, "")
 	case strings.Contains(text, `\`):
 		return `"` + render.Raw(text).Text() + `"`
-	case !strings.HasPrefix(text, `"`) && len(text) < 100 && len(strings.TrimLeft(text, "-.0123456789")) <= len("e-308"): // longer ones take too much time
+	case !strings.HasPrefix(text, `"`) && len(text) < 100 && len(strings.TrimLeft(text, "-.0123456789")) <= len("e-308"):
+		// A number becomes an exact fraction. The limits leave out long numbers and huge exponents, which would take too much time.
 		if number, ok := new(big.Rat).SetString(text); ok {
 			return number.RatString()
 		}
@@ -171,7 +172,7 @@ func findPath[T any](root T, path string, partsOf func(T) ([]string, []T)) (none
 	names, values := partsOf(root)
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {
 		switch found := findColumn(names, path[:end]); {
-		case len(found) != 1:
+		case len(found) != 1: // no single member has this name, so try a shorter part of the path
 		case end == len(path):
 			return values[found[0]], true
 		default:

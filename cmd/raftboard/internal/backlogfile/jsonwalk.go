@@ -20,10 +20,10 @@ type place struct {
 	line   int
 }
 
-// leadIn is where a parser can start in order to explain a fault: at the value before it.
+// leadIn is the start of the previous value. To explain a fault, syntaxError parses the text again from there.
 type leadIn struct {
 	place
-	bracket string // that opened the array or object around the value; "" in a sequence of documents
+	bracket string // the "[" or "{" that encloses the value; "" in a sequence of documents
 }
 
 func (j *jsonRows) place() place { return place{j.text.at, j.line} }
@@ -81,8 +81,8 @@ func (j *jsonRows) skipValue(lead leadIn, depth int) (err error) {
 	return err
 }
 
-// eachPart moves through the array or object that comes next. It calls take at each of its values, which must move behind
-// that value. The names are those of part.parts.
+// eachPart moves through the array or object that comes next. It calls take at each value, and take must move past that value.
+// The name is that of the member, or the index of the element.
 func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last leadIn, err error) {
 	opening, closing := "[", "]"
 	if j.startsWith("{") {
@@ -149,7 +149,8 @@ func (j *jsonRows) syntaxError(lead leadIn) error {
 			start = at
 		}
 		if strings.HasPrefix(syntax.Error(), "unexpected end") {
-			if inSequence && strings.Contains(strings.TrimSpace(text[start:]), "\n{") { // the next row has passed for a part of this one
+			// If another line starts with a brace, the parser has taken the next row for a part of this one.
+			if inSequence && strings.Contains(strings.TrimSpace(text[start:]), "\n{") {
 				return errorAt(above+lineAt(text, start), jsonHint, "the text is not valid JSON: the value that begins here is never closed")
 			}
 			return errorAt(above+lineAt(text, start), damagedHint, cutOff)

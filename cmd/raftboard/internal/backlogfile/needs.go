@@ -54,8 +54,8 @@ func (r *reader) splitNeeds(line int, cell string) ([]string, error) {
 	return ids, nil
 }
 
-// neededID returns the id in one element of a list of needs. Issue trackers export objects there, and
-// list links that block nothing among them; the id of such a link is "".
+// neededID returns the id in one element of a list of needs. In the export of an issue tracker, each element is an object that
+// describes a link. Some types of link, such as "related", block nothing, and for those it returns "".
 func (r *reader) neededID(line int, element part) (string, error) {
 	if element.text[0] != '{' {
 		return render.Raw(element.text).Text(), nil
@@ -86,7 +86,7 @@ func (r *reader) resolveNeeds() error {
 	// An id fills the key's only placeholder, unless the ids come from a column that the key does not use.
 	fillsKey := len(r.keyColumns) == 1 && (r.keyColumns[0] == r.id || !r.id.seen)
 	if fillsKey {
-		key := r.opts.Key // the function must not keep the reader in memory
+		key := r.opts.Key // a copy, so that the closure below does not keep r in memory
 		r.file.KeyOfID = func(id string) string { return key.expand(func(int) string { return id }) }
 	}
 	if r.looseLinks.rows > 0 {
@@ -122,7 +122,7 @@ func (r *reader) resolveID(line int, verb, id string) (string, error) {
 			verb, quote(id), r.file.lines[r.rowOfID[n]], r.file.lines[r.secondRowOfID[n]])
 	case known:
 		key = r.keys.Key(int(r.rowOfID[n]))
-	case strings.Contains(id, "/"):
+	case strings.Contains(id, "/"): // it is a whole key already
 	case r.file.KeyOfID != nil:
 		key = r.file.KeyOfID(id)
 	default:
@@ -146,7 +146,7 @@ func (r *reader) resolvePattern(line int, text string) (string, error) {
 	const hint = "write a pattern of whole keys, such as claims/page-*"
 	pattern := text
 	switch {
-	case strings.Contains(text, "/"):
+	case strings.Contains(text, "/"): // it is a pattern of whole keys already
 	case r.keyHasPlainID():
 		pattern = r.file.KeyOfID(text)
 	default:

@@ -8,13 +8,13 @@ import (
 )
 
 // readPaths gives an item an attachment for each path in the columns of Options.AttachFrom, with the path as its name.
-// Commas separate nothing, because the names of files have them.
+// A cell holds a JSON list, or one path on each line. Commas do not separate paths, because a file's name may contain them.
 func (r *reader) readPaths(item *boardpb.Item, cells []string) {
 	for cell := range cellsOf(cells, r.attach...) {
 		var paths []string
 		switch {
-		case cell == "", cell == "NaN": // a data frame writes an empty cell so
-		case r.file.Format == Lines: // with its white space, as in the value
+		case cell == "", cell == "NaN": // no paths; a data frame writes an empty cell as NaN
+		case r.file.Format == Lines: // the whole line is the path, including the white space around it
 			paths = cells
 		case cell[0] != '[' || json.Unmarshal([]byte(cell), &paths) != nil:
 			paths = nil

@@ -22,7 +22,7 @@ type Options struct {
 	Encoding     string  // a WHATWG label; "" detects it, and a byte order mark overrides it
 	HeaderLine   int     // of a table; 0 detects it
 	Delimiter    string  // of a table: one byte, which is "\n" for a single column; "" detects it
-	Quoting      Quoting // of a table; "" is QuotingStandard, but refuses a file that may have none
+	Quoting      Quoting // of a table; "" is like QuotingStandard, but refuses a file whose quotes may be ordinary text
 	Sheet        string  // of a workbook; "" takes the only one with data
 	RowsFrom     string  // the path of the array inside a JSON object that holds the rows
 	Key          Template
@@ -39,7 +39,7 @@ type Options struct {
 	Links      bool // a cell's hyperlink becomes one more field
 	SkipHidden bool // hidden rows and columns are left out
 
-	NoDisk func(cause error) // if set, it learns that a large input stays in memory
+	NoDisk func(cause error) // if set, it is called when a large input must stay in memory because no temporary file can be used
 
 	// Stopped, if set, is called for each row, and its error ends the read.
 	Stopped func() error
@@ -49,7 +49,7 @@ type Options struct {
 // every value repeats the column names.
 type limits struct {
 	fileBytes, itemBytes int64
-	anyExpansionBytes    int64 // up to this size, a packed file may exceed maxExpansion
+	anyExpansionBytes    int64 // a packed file may unpack to this size whatever its ratio of compression; above it, maxExpansion applies
 	rows                 int
 	rowBytes             int // of one row in the file; far more than an item holds, because JSON may be indented
 	memoryBytes          int // that a spool or a part of a workbook may take before it moves to disk
@@ -72,10 +72,10 @@ type reader struct {
 	sheet  *sheetLayout // nil unless the file is a workbook
 	path   string       // of the current file of a folder
 
-	onlyCounts bool // it makes no items
+	onlyCounts bool // this reader only counts the rows, and makes no items
 
 	spools  []*spool.Spool
-	diskErr error // from reading one of them
+	diskErr error // from reading one of the spools
 	record  []byte
 
 	names                  []string  // the columns of the current row
@@ -103,7 +103,8 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if r.closeSpools(); r.diskErr != nil {
 		err = diskError(r.diskErr)
 	}
-	if stop := r.opts.Stopped(); stop != nil { // a workbook's reader reports it as damage
+	// The reader of workbooks reports a stop as a damaged file, so the real cause replaces that error.
+	if stop := r.opts.Stopped(); stop != nil {
 		err = stop
 	}
 	if err == nil && r.keys.Len() > 0 {
@@ -163,7 +164,8 @@ func (r *reader) readRows(text window) (err error) {
 	if err := r.checkOptions(); err != nil {
 		return err
 	}
-	// Counting is several times faster than making items. Under a key with a hash, only the keys show which rows count.
+	// A file with this many lines may have too many rows. Count them first, which is several times faster than making items.
+	// That does not work if the key has a hash, because equal rows then count once, and only their keys show which are equal.
 	if found.lineFeeds+found.loneReturns >= r.limits.rows && r.file.Format != XLSX && !r.opts.Key.hashes() {
 		counter := newReader(r.opts, r.limits)
 		counter.file.Format, counter.onlyCounts = r.file.Format, true
@@ -341,7 +343,7 @@ func (r *reader) readSteering(line int, item *boardpb.Item, cells []string) (err
 
 // readAssignee returns the name in a cell, or "" if anybody may claim the row.
 func (r *reader) readAssignee(line int, cell string) (string, error) {
-	if cell == "" || cell == "NaN" { // an empty cell of a data frame; Nan and nan are names
+	if cell == "" || cell == "NaN" { // a data frame writes an empty cell as NaN; only that spelling counts, since Nan is a person's name
 		return "", nil
 	}
 	name := strings.ToLower(strings.TrimPrefix(cell, "@")) // as people and issue trackers write names

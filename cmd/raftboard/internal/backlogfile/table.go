@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// looksLikeData is a constant: a URL or a mail address, which nobody calls a column.
+// looksLikeData is a constant: it matches a URL or a mail address, neither of which is a likely name for a column.
 var looksLikeData = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
 
 // readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
@@ -36,7 +36,8 @@ func (r *reader) readTable(l layout) error {
 	if err := r.checkColumns(l.header.line); err != nil {
 		return err
 	}
-	if l.named == 0 && r.opts.HeaderLine == 0 { // no name confirms that this line is a header at all
+	// The user has named neither a column nor the header's line, so nothing confirms that this line is a header at all.
+	if l.named == 0 && r.opts.HeaderLine == 0 {
 		r.note("line %d names the columns: %s", l.header.line, quote(strings.Join(header, ", ")))
 		if slices.ContainsFunc(header, looksLikeData.MatchString) {
 			r.noteLoss("line %d looks like data, but is taken as the header; add a line of names above it, or give --format lines", l.header.line)
@@ -75,7 +76,7 @@ func (r *reader) readTable(l layout) error {
 			repeated.add(line)
 			continue
 		case len(cells) < named:
-			if !s.isSheet { // which stores no empty cells
+			if !s.isSheet { // short rows are normal in a sheet, which stores no empty cells
 				if short.rows == 0 && !strings.HasSuffix(record, "\n") {
 					return errorAt(line, "copy or export the file again; if the row is complete, add a line break behind it",
 						"the file ends after %d of the row's %d cells, so it may be cut off", len(cells), named)
@@ -84,10 +85,11 @@ func (r *reader) readTable(l layout) error {
 			}
 			cells = append(cells, make([]string, named-len(cells))...)
 		}
-		seen := cells // what the key's template and the flags read, which merged cells can make differ from the value
+		// The key's template and the flags read seen, and the value is made from cells. The two differ only for a sheet's merged cells.
+		seen := cells
 		if s.isSheet {
 			if r.sheet.skipsRow(line) {
-				r.rowNumber++ // so that another filter gives a row the same {@row}
+				r.rowNumber++ // a hidden row counts too, so that {@row} does not depend on the sheet's filter
 				continue
 			}
 			cells, seen = r.sheet.fillMerged(line, cells)
@@ -166,7 +168,8 @@ func (r *reader) readLines(text window) error {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
-		if !padded && line != strings.TrimSpace(line) { // a file's name may have such spaces
+		// The white space is kept, because the line may be the name of a file that has it.
+		if !padded && line != strings.TrimSpace(line) {
 			padded = true
 			r.note("line %d starts or ends with white space, which stays in the value", number)
 		}

@@ -93,8 +93,10 @@ func hash(data []byte) string {
 // slugOf makes text a part of a key. Spaces and slashes become hyphens. If more than that is lost, a hash keeps
 // different texts apart.
 func slugOf(text string) string {
-	const most, hashDigits = 48, 8                         // the template may add to the segment
-	text = norm.NFD.String(strings.TrimPrefix(text, "./")) // so that a letter outlasts its accent
+	// A slug is shorter than a key's segment may be, because the template may add text to the same segment.
+	const most, hashDigits = 48, 8
+	// NFD splits off accents, so that only the accent is dropped below, and its letter stays.
+	text = norm.NFD.String(strings.TrimPrefix(text, "./"))
 	whole := strings.NewReplacer(" ", "-", "/", "-", `\`, "-").Replace(strings.Trim(text, "/"))
 	if len(whole) <= most && state.CheckKey(whole) == "" {
 		return whole
@@ -112,7 +114,7 @@ func slugOf(text string) string {
 func (r *reader) keyOf(line int, value []byte, cells []string) (string, error) {
 	for _, c := range r.keyColumns {
 		switch {
-		case c == nil:
+		case c == nil: // {@row} and {@hash} need no column
 		case len(c.positions) == 0:
 			return "", r.missingColumn(line, c)
 		case c.in(cells) == "":

@@ -21,7 +21,7 @@ const (
 	splitHint     = "split the file and post the parts one after the other, prerequisites first"
 )
 
-// pieces yields the text in parts that split neither a character, nor a line break, nor a byte order mark from the line break before it.
+// pieces yields the text in parts. It never cuts inside a character, inside a line break, or between a line break and a byte order mark.
 func (w window) pieces() iter.Seq[string] {
 	const slack = 16
 	splits := func(last byte, rest string) bool {
@@ -45,7 +45,7 @@ func (w window) pieces() iter.Seq[string] {
 
 // survey is what must be known of a whole text before its first row can be read.
 type survey struct {
-	invalid, replaced, nul int  // the first line with a byte that is not UTF-8, with U+FFFD and with a NUL, or 0
+	invalid, replaced, nul int  // the first line that has invalid UTF-8, U+FFFD or a NUL, respectively; 0 if there is none
 	multiByte              bool // it has a valid character of several bytes
 	lineFeeds, loneReturns int
 	untidy                 bool // it has a carriage return, or a byte order mark behind a line break
@@ -109,7 +109,8 @@ func (r *reader) decode(text window, found survey) (window, error) {
 			if piece = withoutCRLF(piece); found.loneReturns > found.lineFeeds {
 				piece = strings.ReplaceAll(piece, "\r", "\n")
 			}
-			tidy.Append([]byte(strings.ReplaceAll(piece, "\n"+byteOrderMark, "\n"))) // files joined with cat
+			// Files that were joined with cat have byte order marks in the middle.
+			tidy.Append([]byte(strings.ReplaceAll(piece, "\n"+byteOrderMark, "\n")))
 		}
 		text.source.Close()
 		text = r.windowOn(tidy)
@@ -137,7 +138,7 @@ func withoutCodeFence(text window) window {
 	return text
 }
 
-// encodingOf goes by the start of the input and by the survey of all of it.
+// encodingOf chooses the encoding from the options, from raw, which is the start of the input, and from the survey of all of it.
 func (r *reader) encodingOf(raw string, found survey) (encoding.Encoding, error) {
 	// UTF-16 without a byte order mark shows in the high bytes of the first two characters, which are zero for ASCII.
 	hasHighBytesAt := func(i int) bool { return len(raw) >= 4 && raw[i] == 0 && raw[i+2] == 0 }
