@@ -7,8 +7,9 @@ import (
 	"raftboard/transport/internal/refusal"
 )
 
-// noticeRecovery remembers that a member's address now belongs to a cluster that replaces this one. The node must
-// then stop: with other lost nodes it could form the old majority again, and take writes beside the new cluster.
+// noticeRecovery looks at the answer from a member's address. It remembers that answer if the address now belongs to a new
+// cluster, which a recovery has made to replace this one. This node must then stop. Otherwise it could form the old majority again
+// with other nodes that were given up as lost, and accept writes beside the new cluster.
 func (e *Enlistment) noticeRecovery(a helloAnswer) {
 	if ours := e.ClusterID(); ours != "" && node.Replaces(a.hello.ClusterId, ours) {
 		e.replacedBy.Store(&a)

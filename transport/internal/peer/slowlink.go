@@ -11,12 +11,13 @@ import (
 // slowForward is how long a forwarded command may take before it counts as a transfer.
 const slowForward = 500 * time.Millisecond
 
-// Transferring tells whether commands are late because the link to the leader is full, and it is making progress.
-// Their timeouts should wait for that: a caller that gave up would send the same bytes again.
+// Transferring tells whether commands are late because the link to the leader is full, although it is still moving their bytes.
+// Their timeouts should then be extended, because a caller that gave up would send the same bytes again.
 func (f *Forwarder) Transferring() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.lookedAt) >= transfer.Step/2 { // thousands of callers may ask
+	// Thousands of callers may ask, so the answer is cached for a short time.
+	if time.Since(f.lookedAt) >= transfer.Step/2 {
 		s := f.current[forCommands]
 		f.lookedAt, f.transferring = time.Now(), s != nil && !f.leaderless && s.transferring()
 	}
@@ -27,15 +28,18 @@ func (s *forwardStream) transferring() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, call := range s.pending {
-		if call.transfer.Age() >= slowForward && call.transfer.Progressing(fenceTry, true) { // Raft says that the leader is alive
+		// fenceTry is the usual timeout of one call to the leader. true says that the leader is known to be alive: Raft reports
+		// that.
+		if call.transfer.Age() >= slowForward && call.transfer.Progressing(fenceTry, true) {
 			return true
 		}
 	}
 	return false
 }
 
-// patientConn is a connection on which raft sends. Raft gives each request a fixed time, in which a thin link cannot carry
-// a large one. So the deadline moves with each piece that the link has taken. One goroutine writes and sets its deadline.
+// patientConn is a connection on which raft sends. Raft gives each request a fixed time, in which a slow link cannot carry a large
+// request. So Write sends in pieces, and extends the deadline after each piece. The fields need no lock, because the same
+// goroutine writes and sets the deadline.
 type patientConn struct {
 	net.Conn
 	patience time.Duration

@@ -126,11 +126,13 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 	}
 }
 
-// hungUp tells whether a caller left by itself, as a follower does that looks whether its leader's process has ended.
+// hungUp tells whether the caller closed the connection itself. A follower does that when it connects only to check whether its
+// leader's process is still running.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || platform.IsErrno(err, syscall.EPIPE, syscall.ECONNRESET)
 }
 
+// reject logs a rejected connection. It does not repeat the same reason within a minute.
 func (l *streamLayer) reject(conn net.Conn, err error) {
 	l.rejects.Do(func() {
 		if err.Error() == l.rejected.why && time.Since(l.rejected.at) < time.Minute {
@@ -219,7 +221,7 @@ func (a nodeAddr) String() string { return string(a) }
 type trackedConn struct {
 	net.Conn
 	layer *streamLayer
-	peer  string // who called, once it said so; guarded by layer.mu
+	peer  string // the id of the node that called, once the handshake has told it; guarded by layer.mu
 }
 
 func (l *streamLayer) track(conn net.Conn) *trackedConn {
@@ -234,8 +236,8 @@ func (l *streamLayer) track(conn net.Conn) *trackedConn {
 	return t
 }
 
-// Close reports a peer as lost if this was its last connection to this node. Raft calls it when the other side has gone, after
-// it has answered all that came before.
+// Close reports a peer as lost if this was its last connection to this node. Raft calls Close when the peer has gone, after Raft
+// has answered all requests that came on the connection.
 func (c *trackedConn) Close() error {
 	l := c.layer
 	l.mu.Lock()

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// targets resolves --join: host:port as it is, dns:///name:port to all its addresses.
+// targets turns the values of --join into addresses. It keeps host:port as it is, and resolves dns:///name:port to all addresses
+// of that name.
 func (e *Enlistment) targets(ctx context.Context) []string {
 	var addrs []string
 	named := map[string]string{}
@@ -21,7 +22,9 @@ func (e *Enlistment) targets(ctx context.Context) []string {
 		if err != nil {
 			e.logger.Debug("a name in --join does not resolve", "name", name, "error", err)
 		}
-		if host, _, err := net.SplitHostPort(name); err == nil { // else they are names themselves
+		// Remember the DNS name behind each IP address, because the node's certificate is checked against that name. A name
+		// without a port needs no such entry: its SRV records give host names, not IP addresses.
+		if host, _, err := net.SplitHostPort(name); err == nil {
 			for _, addr := range found {
 				named[addr] = host
 			}

@@ -25,7 +25,9 @@ func AnswerAnyKey(ctx context.Context, b *state.Board, actor *boardpb.Actor, req
 		return refused
 	case request.GetDiff() != nil:
 		return emptyDiff(b, request.GetDiff(), answer)
-	case request.GetView() != nil: // its other patterns may have keys
+	// The other patterns of a view may have keys, so it is asked again without the undeclared pattern. Only a view that would lose
+	// all its subscriptions goes on to the empty board below.
+	case request.GetView() != nil:
 		if rest := viewWithout(request, refused.Key); len(rest.GetView().Subscribe) > 0 || len(request.GetView().Subscribe) == 0 {
 			return AnswerAnyKey(ctx, b, actor, rest, answer)
 		}
@@ -45,14 +47,15 @@ func AnswerAnyKey(ctx context.Context, b *state.Board, actor *boardpb.Actor, req
 	return refused
 }
 
-// unwrittenNamespace is the namespace that a read of an undeclared key or pattern sees, or nil if it stays refused.
-// Whoever lists emails instead of emails/* must not be told that there is nothing.
+// unwrittenNamespace makes up the empty namespace in which an undeclared key or pattern is read. It returns nil if the read must
+// stay refused. For example, a caller who lists "emails" but means "emails/*" must not be told that there is nothing.
 func unwrittenNamespace(schema *state.Schema, request *wirepb.ReadRequest, key string) *boardpb.Namespace {
 	ns := &boardpb.Namespace{Pattern: anykey.PatternFor(schema, key), Mode: boardpb.Mode_MODE_SHARED}
 	ofQueue := surfaceOf(request) == boardpb.Surface_SURFACE_LEASE
 	if ofQueue {
 		ns.Mode = boardpb.Mode_MODE_LEASED
 	}
+	// The caller gave a name without a slash where a pattern belongs, and may mean the keys below that name.
 	bareAsPattern := !strings.Contains(key, "/") && !readsOneKey(request)
 	meansKeysBelow := bareAsPattern && (ofQueue || anykey.PatternFor(schema, key+"/**") == "")
 	asksAboutQueue := request.GetWhy() != nil && anykey.NamesQueue(schema, key)
@@ -82,7 +85,8 @@ func viewWithout(request *wirepb.ReadRequest, pattern string) *wirepb.ReadReques
 	return rest
 }
 
-// emptyDiff asks the real board, because an empty one would refuse the revs.
+// emptyDiff answers a diff with no changes. It has the real board check the query's revs, because an empty board would refuse
+// them.
 func emptyDiff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if refused := diff(b, &wirepb.DiffQuery{FromRev: q.FromRev, ToRev: q.ToRev, Limit: 1}, answer); refused != nil {
 		return refused

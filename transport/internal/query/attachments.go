@@ -16,14 +16,14 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The files of an item's job are those of its input and of its prerequisites' results. A page of them ends with the prerequisite
-// that reaches one of these bounds. One row has at most 600 KB.
+// A job gets the files of its item's input and those of its prerequisites' results. An answer has one row of at most 600 KB for
+// each of these. A page ends with the row that reaches one of these bounds.
 const (
 	filesPageBytes = 512 << 10
 	filesPageItems = 4096
 )
 
-// keyOfFiles is the key that the caller's credential must reach.
+// keyOfFiles is the key whose files a query asks for. The caller's credential must cover that key.
 func keyOfFiles(q *wirepb.AttachmentsQuery) string {
 	if q.GetRef() == "" {
 		return q.GetItem()
@@ -40,6 +40,8 @@ func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.
 	if refused != nil && refused.Code != boardpb.Code_CODE_NOT_FOUND {
 		return refused
 	}
+	// e is the key's newest entry, and l is its item. The first three cases answer for an item, or for the files that its failed
+	// attempt has left. The others check the ref, and find the version whose files are returned after the switch.
 	switch ref, why := state.ParseRef(q.Ref); {
 	case q.Item != "" && l != nil:
 		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: filesOfJob(b, l, q.After)}
@@ -73,6 +75,8 @@ func filesRow(b *state.Board, key string, version uint64) *wirepb.AttachmentsRow
 	return &wirepb.AttachmentsRow{Ref: versionRef(key, version), Attachments: files, Withheld: withheld, Mark: markOfRef(b, versionRef(key, version))}
 }
 
+// filesOfJob returns one page of the files that the job of item l gets. after is the last prerequisite of the previous page, or
+// "".
 func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.AttachmentsAnswer {
 	out, size := &wirepb.AttachmentsAnswer{}, 0
 	if !b.HasAttachments() {
@@ -100,11 +104,12 @@ func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.Attachme
 	return out
 }
 
-// donePrerequisites lists, in order, the done items that l needs or comes after, and whose keys sort behind after. It takes only
-// one more than a page holds from each pattern.
+// donePrerequisites returns the sorted keys of the done items that l waits for, by its lists Needs and After. It leaves out the
+// keys up to and including after. From each pattern it takes at most one key more than a page holds.
 func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []string) {
 	for source := range lineage.Sources(l) {
-		if source.Link == lineage.Trigger { // the input is a copy of that result
+		// Skip the item whose result made a trigger post l, because the input of l is already a copy of that result.
+		if source.Link == lineage.Trigger {
 			continue
 		}
 		most := len(keys) + filesPageItems

@@ -21,8 +21,8 @@ import (
 // nowMs is the present wall time. The board's own clock would not do, because it moves only with commits.
 func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) }
 
-// outputOf is the record with an attempt's output, which in a batch is that of another item. It is nil if that
-// record is gone, or the reader may not see it.
+// outputOf returns the log that has an attempt's output. If one job ran a batch of items, they share the log of one item, and
+// SharesKey is that item's key. The result is nil if the shared log is gone, or the reader may not see it.
 func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *boardpb.AttemptLog {
 	switch {
 	case a.Log.SharesKey == "":
@@ -52,7 +52,8 @@ func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *w
 	return row
 }
 
-// runningRow describes the attempt of a held item, or is nil if its lease says all that is known.
+// runningRow describes the running attempt at a held item. It is nil for anything else. It is also nil if the board has neither
+// the holder's process nor a log of the attempt, because the row would then add nothing to the lease.
 func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.AttemptRow {
 	if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || state.IsLock(l.Key) ||
 		b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
@@ -61,21 +62,23 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])
 }
 
-// lastReport returns a row of why with the last progress that the previous attempt at a waiting item reported. A worker says
-// there where it has kept the job's output.
+// lastReport returns at most one row for the query "why". If an item is neither held nor done, the row has the last progress that
+// its previous attempt reported. A worker uses that report to say where it has kept the job's output.
 func lastReport(b *state.Board, l *boardpb.Lease) []*wirepb.WhyRow {
 	if len(l.GetPrevious()) == 0 || l.State == boardpb.LeaseState_LEASE_STATE_HELD || l.State == boardpb.LeaseState_LEASE_STATE_DONE {
 		return nil
 	}
 	log := b.AttemptLog(l.Key, l.Previous[0].Generation)
 	text := oneLine([]byte(log.GetProgress()), boardpb.MaxProgressBytes)
-	if strings.Contains(l.Previous[0].Reason, text) { // another row has that
+	// The text is empty, or the row with the reason of the failure shows it already.
+	if strings.Contains(l.Previous[0].Reason, text) {
 		return nil
 	}
 	return []*wirepb.WhyRow{{What: "reported", Who: l.Previous[0].Owner, About: strconv.Quote(text), SinceWallMs: log.GetProgressWallMs()}}
 }
 
-// lastLine looks only at the end of each piece, because a listing asks this of a thousand logs.
+// lastLine returns the last line of an output that is not blank. It searches only the end of each piece, because one listing may
+// call it for a thousand logs.
 func lastLine(log []*boardpb.Output) string {
 	const searched, shown = 2048, 200
 	for _, piece := range slices.Backward(log) {

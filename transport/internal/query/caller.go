@@ -6,22 +6,25 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A caller is the reader of a query, for deciding which records it wrote itself. It is a name, or one job under that name: a
-// worker's jobs share its name, but know nothing of each other.
+// A caller is the reader of a query. The type serves to decide which records that reader wrote itself. A caller is either
+// everybody with a certain name, or one job with that name. The jobs of a worker share the worker's name, but know nothing of each
+// other.
 type caller struct {
 	name  string
 	isJob bool
-	item  *boardpb.Lease // of a job; nil once a later attempt has begun
+	item  *boardpb.Lease // the job's item; nil once a later attempt has begun
 	loop  string         // the worker's session in which the job runs
 }
 
-// callerOf takes the job that an inbox.Reader has found, which may be nil.
+// callerOf returns the caller with this name. job is the attempt that the caller is running, or nil if the caller is no job.
 func callerOf(b *state.Board, name string, job *boardpb.AttemptRef) caller {
 	c := caller{name: name, isJob: job != nil}
 	if job == nil {
 		return c
 	}
 	if l := b.Lease(job.Key); l.GetGeneration() == job.Generation {
+		// The item has the job's loop while it is held. After the attempt has ended, the loop is found in the list of earlier
+		// attempts.
 		if c.item, c.loop = l, l.Loop; l.State != boardpb.LeaseState_LEASE_STATE_HELD && len(l.Previous) > 0 {
 			c.loop = l.Previous[0].Loop
 		}

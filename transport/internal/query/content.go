@@ -67,8 +67,8 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 	return nil
 }
 
-// firstMarks cuts a list at marksMost. It prefers the marks that name an invalidation to those that only say that the validity
-// is unknown.
+// firstMarks returns at most marksMost of the marks. It first takes the marks that report an invalidation, and then those that
+// only say that a record's validity is unknown.
 func firstMarks(all []*boardpb.Mark) (marks []*boardpb.Mark, omitted uint64) {
 	for _, unknown := range []bool{false, true} {
 		for _, m := range all {

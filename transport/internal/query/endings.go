@@ -9,16 +9,18 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// An ending tells a loop (a client's session) that one of its leases has ended without its doing, as by a cancel or an expiry.
+// An ending tells a loop (a client's session) that it has lost a lease, for example because the item was cancelled or the lease
+// expired.
 
-// The bounds of one EndingsQuery. A holder whose ending exceeds maxEndings hears of it with its next renewal.
+// The bounds of one EndingsQuery. If an ending does not fit into the answer, the lease's holder hears of it with its next renewal.
 const (
 	maxEndingsLoops = 256
 	maxEndings      = 8192
 )
 
-// readEndings lists the endings that the caller's loops have yet to hear of. It includes those that went out with the answer to
-// a command without a seq, because a child of the holding process may have sent that command.
+// readEndings lists the endings that the caller's loops have yet to hear of. An ending stays on that list if it was only sent with
+// the answer to a command without a sequence number. Such a command may have come from a child process, so the process that held
+// the lease may not have seen the answer.
 func readEndings(b *state.Board, actor *boardpb.Actor, q *wirepb.EndingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if len(q.Loops) > maxEndingsLoops {
 		return refusal.BadField("loops", fmt.Sprintf("%d loops; at most %d", len(q.Loops), maxEndingsLoops), "ask for fewer at a time")

@@ -27,9 +27,9 @@ const (
 	maxHits       = 1000
 	snippetBytes  = 360
 
-	// A search lets others run, and looks whether it was cancelled, after about a millisecond of text.
+	// A search yields the processor and checks for cancellation after this much text, which takes about a millisecond to read.
 	bytesPerTurn   = 128 << 10
-	bytesPerRecord = 64
+	bytesPerRecord = 64 // what each record counts towards bytesPerTurn, on top of its text
 )
 
 // Ranks tells whether a read searches the board for words.
@@ -37,7 +37,7 @@ func Ranks(request *wirepb.ReadRequest) bool {
 	return request.GetFind() != nil || request.GetView().GetAbout() != ""
 }
 
-// checkRanking refuses a search before it waits for its turn.
+// checkRanking refuses a search whose text or limit is too large. It runs before the search queues behind other searches.
 func checkRanking(request *wirepb.ReadRequest) (r *boardpb.Result) {
 	field, size := "text", len(request.GetFind().GetText())
 	if request.GetFind() == nil {
@@ -54,7 +54,7 @@ func checkRanking(request *wirepb.ReadRequest) (r *boardpb.Result) {
 	return r
 }
 
-// SearchTooSlow answers a search whose time ran out. One whose caller has left gets the same, and nobody reads it.
+// SearchTooSlow is the refusal for a search whose time has run out. It also ends a search whose caller has left.
 func SearchTooSlow() *boardpb.Result {
 	r := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS, "the search did not end in time: this node has too many others, or too much to read",
 		"repeat it later, search fewer keys, or allow it more time")
@@ -67,7 +67,7 @@ func SearchTooSlow() *boardpb.Result {
 type scan struct {
 	*rank.Ranking
 	ctx     context.Context
-	member  string // if set, the only part of a value that counts
+	member  string // if set, only this member of each JSON value is searched
 	decoder rank.Decoder
 	buffer  []byte
 	spent   int
@@ -112,8 +112,9 @@ func (s *scan) text(r record) []byte {
 	return s.decoder.Plain(s.buffer)
 }
 
-// read feeds a record's labels and text to into, and tells whether the search may go on. It leaves out the first segment of a
-// key, or "which findings mention x" would match every finding.
+// read passes a record's labels (key, summary, source and file names) and its text to s.into. It tells whether the search may go
+// on. It leaves out the first segment of the key, because a search such as "which findings mention x" would otherwise match every
+// key under findings/.
 func (s *scan) read(r record) bool {
 	if s.member != "" {
 		s.into(s.text(r))
@@ -152,7 +153,9 @@ func (s *scan) noteLandmark(key string) {
 	s.lastKey = key
 }
 
-// fetch visits the records of some hits. It walks to each from a landmark, which takes less memory than to keep every match.
+// fetch calls each with the record of every hit, and with the hit's index in hits. A hit has only an id, which is the record's
+// number in the first walk. So fetch walks again from the last landmark before each hit, and counts. That takes less memory than
+// keeping every matching record.
 func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record) bool), each func(place int, r record)) {
 	places := make(map[int]int, len(hits))
 	for place, hit := range hits {
@@ -160,6 +163,7 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 	}
 	ids := slices.Sorted(maps.Keys(places))
 	for i, from := range s.landmarks {
+		// isNear tells whether the next wanted record lies before the next landmark, and the search may go on.
 		isNear := func() bool {
 			if len(ids) == 0 {
 				return false
@@ -184,6 +188,7 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 // page ranks the records, and returns some hits with a function that visits their records.
 func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
 	if s.index != nil {
+		// If the index turns out to be damaged, the scan below answers instead.
 		if best, fetch = s.pageByIndex(all, offset, limit); s.index.damage == nil {
 			return best, fetch
 		}
@@ -201,7 +206,7 @@ func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch fun
 
 func (s *scan) pageByIndex(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
 	x := s.index
-	defer x.release() // snippets of long texts take time
+	defer x.release() // do not keep the index locked while the caller makes snippets, which is slow for long texts
 	best, x.damage = s.Search(&x.words, x.selection(all), offset+limit, x.walkOrder)
 	best = best[min(offset, len(best)):]
 	found := make([]record, len(best))
@@ -227,6 +232,8 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	all, s := &records{b: b, pattern: pattern}, newScan(ctx, q.Text)
 	s.member = q.Member
 	beyondScope := board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{pattern.String()}, Whole: all.isEverything()})
+	// beyondScope is a refusal unless the credential covers the whole pattern. A search for words is refused only if the
+	// credential covers none of it, and otherwise skips the other keys. A selection of JSON values needs the whole pattern.
 	if !b.Scope().Overlaps(pattern) || q.Select != nil && beyondScope != nil {
 		return beyondScope
 	}

@@ -139,7 +139,8 @@ func bids(b *state.Board, q *wirepb.BidsQuery, answer *wirepb.ReadResponse) *boa
 	return nil
 }
 
-// episode adds what comes next in an episode.
+// episode adds to out how an episode goes on: its outcome, or who speaks next. An episode is a discussion with a limited number of
+// turns, which begins after a given message.
 func episode(b *state.Board, q *wirepb.BidsQuery, room transcript.Room, floor transcript.Floor, all []transcript.Bid, out *wirepb.BidsAnswer) *boardpb.Result {
 	e := transcript.Episode{After: q.Episode.After, Turns: transcript.DefaultTurns}
 	override(&e.Turns, q.Episode.Turns)

@@ -9,23 +9,23 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// In an index, the name of a message or a file is one of these prefixes and its id. They sort behind all keys, which is the
-// order of records.walk.
+// In an index, the name of a message or a file is one of these prefixes followed by its id. These names sort behind all keys, so
+// the order of names is the order in which a scan (records.walk) visits the records.
 const messageNames, fileNames = "~1", "~2"
 
 // The memory that an index counts for each of its own records.
 const bytesPerSource, bytesPerDocument, bytesPerID, bytesPerDependents = 32, 33, 4, 64
 
-// The journal is a board's list of changed records in memory, from which an index catches up. An index holds on to the unread
-// part while that takes at most 1/journalShare of its own memory, or shortJournalBytes.
+// The journal is a board's list of changed records in memory, from which an index catches up. An index keeps the part that it has
+// not read yet alive. It gives that part up when it exceeds both shortJournalBytes and 1/journalShare of the index's own memory.
 const journalShare, shortJournalBytes = 16, 64 << 10
 
 // An index has the words of one board at one log index, and what else a search must know of each record.
 // It shares no memory with the records.
 type index struct {
 	origin  origin
-	at      journal.Position // zero if it has let the journal go
-	walking bool             // it has yet to look at the keys from nextKey on
+	at      journal.Position // how far the index has read the journal; zero if it has given the journal up
+	walking bool             // the index has yet to be compared with the board's keys from nextKey on
 	nextKey string
 
 	words      rank.Index
@@ -36,7 +36,7 @@ type index struct {
 	listed     int                 // the capacity of all lists of documents
 
 	everything rank.Selection // the documents of the usual search, which has no pattern and no key scope
-	archived   int            // the messages that it leaves out
+	archived   int            // the number of archived messages, which that search leaves out
 
 	added, removed weight
 }
@@ -56,7 +56,7 @@ func (x *index) shows(b *state.Board) bool {
 	return x.at == b.Journal() && x.origin == originOf(b) && !x.walking
 }
 
-// journalBytes is how much of a board's journal the index keeps in memory. It takes nil.
+// journalBytes is how much of a board's journal the index keeps in memory. b may be nil.
 func (x *index) journalBytes(b *state.Board) int {
 	if b == nil || x.at.Of != b.Journal().Of {
 		return 0
@@ -64,7 +64,7 @@ func (x *index) journalBytes(b *state.Board) int {
 	return int(b.Journal().Bytes - x.at.Bytes)
 }
 
-// trimJournal lets a long journal go. The next update then walks the board instead.
+// trimJournal gives up the unread part of the journal if it is long. The next update then walks the whole board instead.
 func (x *index) trimJournal(b *state.Board) {
 	memory, _ := x.size()
 	if x.journalBytes(b) > max(memory/journalShare, shortJournalBytes) {
@@ -84,15 +84,17 @@ func originOf(b *state.Board) origin { return origin{b.Journal().Of, b.Settings(
 
 // A source is a key, a message or a file. The name of an author is stored as a source too, only to give it a number.
 type source struct {
-	oldest    uint64   // version in the key's history
+	oldest    uint64   // the oldest version in the key's history
 	documents []uint32 // by version
 }
 
-// A document is one version of a source. The input of a triggered item takes two consecutive documents. The second lacks what
-// the trigger copied, and is for readers who may not see the item's cause.
+// A document is one version of a source.
+//
+// An item that a trigger has posted has a cause: the record that set the trigger off. The input of such an item takes two
+// consecutive documents. The second lacks what the trigger copied from the cause, and is for readers who may not see the cause.
 type document struct {
 	version, rev          uint64 // a message or a file has a hash of its text as its version
-	source, cause, author uint32 // among the sources
+	source, cause, author uint32 // indexes into index.sources
 	flags                 uint16
 }
 
@@ -103,9 +105,9 @@ const (
 	docArchived                 // an archived message
 	docTriggered                // the input of a triggered item
 	docWithheld                 // the second document of such an input
-	docViewed                   // current, and not invalidated
-	docCopy                     // see isCopy
-	docCauseDeleted             // see copiesDeleted
+	docViewed                   // a view may show it: it is current, and not invalidated
+	docCopy                     // such an input that only repeats its cause
+	docCauseDeleted             // such an input whose cause has been deleted
 )
 
 func messageName(n uint64) string {

@@ -30,11 +30,11 @@ const (
 
 // Host is what the indexes need of their node.
 type Host struct {
-	Memory     uint64                    // 0: not known
-	Installing func() bool               // a snapshot
-	Create     func() (rank.File, error) // nil: the indexes stay in memory
-	Spare      func() int                // the bytes that their files may still take; below 0, those that they must free
-	Grew       func(bytes int64)         // is told how much their files have grown or shrunk
+	Memory     uint64                    // the node's memory in bytes, or 0 if that is not known
+	Installing func() bool               // tells whether the node is installing a snapshot
+	Create     func() (rank.File, error) // creates a file for an index; if nil, the indexes stay in memory
+	Spare      func() int                // the bytes that the index files may still take; if negative, the bytes to free
+	Grew       func(bytes int64)         // is told how much the index files have grown or shrunk
 	Warn       func(message string, pairs ...any)
 }
 
@@ -43,9 +43,9 @@ type indexSizes struct {
 	largeBoard   int // above this, an index takes long to build
 	scannedBoard int // see isTooLargeToScan
 	shortUpdate  int // a search waits for an update that reads up to about this much
-	round        int // see the type update
-	batch        int // at most; see rank.Storage
-	smallSegment int
+	round        int // one round of an update reads about this much
+	batch        int // the upper bound of rank.Storage.BatchBytes
+	smallSegment int // a segment of an index up to this size stays in memory
 }
 
 // Indexes are the search indexes of one node. index_room.go bounds their memory and their files.
@@ -67,14 +67,14 @@ type Indexes struct {
 
 type slotName struct{ board, member string }
 
-// bytes is what a slot without an index counts.
+// bytes is the memory that a slot is charged for even while it has no index.
 func (n slotName) bytes() int { return bytesPerIndex + len(n.member) }
 
-// An indexSlot holds the index of one board, or of one JSON member of its values. It outlasts an index that was given up, to
-// remember why.
+// An indexSlot holds the index of one board, or of one JSON member of its values. If the index is given up, the slot stays, and
+// remembers why.
 type indexSlot struct {
 	name     slotName
-	turn     sync.Mutex   // held from taking a View until the index is held at that View
+	turn     sync.Mutex   // a search holds this from taking its View until it has locked the index at that View
 	held     sync.RWMutex // guards index
 	index    index
 	updating atomic.Pointer[Build] // nil unless an update is running
@@ -88,7 +88,7 @@ type indexSlot struct {
 	lacks       shortage // why the index was given up, if it was
 }
 
-// A heldIndex stays at the state that a read shows, until release.
+// A heldIndex is an index that one search has locked for reading. It matches the search's View until release is called.
 type heldIndex struct {
 	*index
 	release func()
@@ -128,14 +128,15 @@ func (c *Indexes) Usage() (bytes uint64, searches map[string]uint64) {
 	return uint64(c.bytes), maps.Clone(c.searches)
 }
 
-// DiskBytes is the size of their files.
+// DiskBytes is the size of the index files.
 func (c *Indexes) DiskBytes() uint64 { return uint64(c.diskBytes.Load()) }
 
 func (c *Indexes) isLarge(b *state.Board) bool {
 	return b.Head().LiveBytes > uint64(c.sizes.largeBoard)
 }
 
-// isTooLargeToScan tells that a scan would outlast a usual timeout. A board beyond the memory budget may not fit the page cache.
+// isTooLargeToScan tells whether a scan would outlast a usual timeout. That can also hold for a board below scannedBoard: if it
+// exceeds the memory budget, it may not fit into the page cache, and a scan then waits for the disk.
 func (c *Indexes) isTooLargeToScan(b *state.Board) bool {
 	return c.isLarge(b) && b.Head().LiveBytes > min(uint64(c.sizes.scannedBoard), state.BudgetOf(b.Cluster()).Bytes)
 }
@@ -179,6 +180,7 @@ func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb
 	if b == nil || needsScan || MayRead(view, actor, request) != nil {
 		return nil, scanUnindexed, false
 	}
+	// A narrow search covers only a small part of the board. It uses an index only if one exists and is quicker than the scan.
 	isNarrow := readsAtMost(int(b.Head().LiveBytes/narrowShare), b, actor, request)
 	if isNarrow && !c.beatsScan(name, b, actor, request) {
 		return nil, scanNarrow, false
@@ -223,6 +225,7 @@ func (c *Indexes) hold(ctx context.Context, s *indexSlot, newest func() *state.V
 		s.updating.Store(build)
 		waiting, proceed := context.WithCancel(ctx)
 		go c.update(s, b, newest, proceed)
+		// Wait until the update has ended or has turned out to be long. If it has ended, the index can serve this search.
 		if <-waiting.Done(); s.updating.Load() == nil && s.holdAt(b) {
 			return view, byIndex, nil
 		}
@@ -245,8 +248,8 @@ func (s *indexSlot) holdAt(b *state.Board) bool {
 	return false
 }
 
-// update brings an index up to date, in as many rounds as that takes. It calls proceed to release the waiting search: when it is
-// done, or has turned out to be long.
+// update brings an index up to date, in as many rounds as that takes. It calls proceed to release the waiting search when the
+// update is done, or as soon as it has turned out to be long.
 func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View, proceed func()) {
 	defer proceed()
 	defer close(s.updating.Load().Done)
@@ -255,6 +258,7 @@ func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View
 	defer s.held.Unlock()
 	var turn largeTurn
 	defer turn.release()
+	// left is how many more bytes the update may read before it counts as long. A long update takes turns with other long ones.
 	left := min(max(c.sizes.shortUpdate, int(b.Head().LiveBytes/narrowShare)), 4*c.sizes.shortUpdate)
 	pace := func(spent int) {
 		if left -= spent; left < 0 {

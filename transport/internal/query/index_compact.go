@@ -2,10 +2,10 @@ package query
 
 import "raftboard/transport/internal/rank"
 
-// An index is compacted when one in so many of its documents, or of their words, has been removed.
+// An index is compacted when more than 1/removedShare of its documents, or of their words, have been removed.
 const removedShare = 5
 
-// A weight is an amount of documents.
+// A weight counts some documents and the words in them.
 type weight struct{ documents, words int }
 
 func (w *weight) add(words int) { w.documents, w.words = w.documents+1, w.words+words }
@@ -27,6 +27,7 @@ func (u *update) compact() {
 		d := &u.documents[id]
 		d.source, d.cause, d.author = sources[d.source], sources[d.cause], sources[d.author]
 		u.added.add(u.words.Length(id))
+		// The search of everything also covers the cause of a triggered item (true), and hides no cause from its reader (false).
 		u.everything.Set(&u.words, id, d.part(true, false))
 	}
 }
@@ -59,7 +60,8 @@ func (x *index) compactSources(ids []uint32) (numbers []uint32) {
 	return numbers
 }
 
-// renumber gives new numbers from 0 to those of count things that stay, and rank.Removed to the others.
+// renumber takes things that are numbered from 0 to count-1, and returns the new number of each. Those that stay are numbered from
+// 0 without gaps, and the others get rank.Removed.
 func renumber(count int, stays func(int) bool) []uint32 {
 	numbers, next := make([]uint32, count), uint32(0)
 	for n := range numbers {

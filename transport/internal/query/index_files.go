@@ -22,6 +22,7 @@ func IndexFilesIn(dir string) func() (rank.File, error) {
 		if err != nil {
 			return nil, err
 		}
+		// The file is removed at once and used while it is open, so that a killed process leaves nothing behind.
 		if os.Remove(file.Name()) != nil {
 			return removedAtClose{file}, nil
 		}
@@ -34,14 +35,14 @@ type removedAtClose struct{ *os.File }
 
 func (f removedAtClose) Close() error { return errors.Join(f.File.Close(), os.Remove(f.Name())) }
 
-// A countedFile keeps the totals of a node's index files.
+// A countedFile is an index file that updates the node's count of such files and of their bytes.
 type countedFile struct {
 	rank.File
 	of   *Indexes
 	size int64
 }
 
-// WriteAt appends, since a segment is written in order.
+// WriteAt counts all of data as growth, because an index file is written once, from start to end.
 func (f *countedFile) WriteAt(data []byte, offset int64) (int, error) {
 	f.size += int64(len(data))
 	f.of.diskBytes.Add(int64(len(data)))

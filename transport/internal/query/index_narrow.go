@@ -15,14 +15,15 @@ import (
 // index, and often cheaper than using one.
 
 const (
-	narrowShare = 16 // a search of less than this share of a board builds no index
-	bytesPerKey = 16 // passing a key takes about as long as reading so much text
+	narrowShare = 16 // a search of less than 1/16 of a board builds no index
+	bytesPerKey = 16 // passing a key takes about as long as reading this many bytes of text
 
-	// With a pattern, an index takes a little time for every record: about as much as a scan of this share of its memory.
+	// A search with a pattern spends a little time on every record of an index. In all, that takes about as long as a scan of
+	// 1/patternShare of the bytes that the index has in memory.
 	patternShare = 4
 )
 
-// beatsScan tells that a narrow search has so much to read that an index which exists already is quicker.
+// beatsScan tells whether the board already has an index that would answer a narrow search more quickly than a scan.
 func (c *Indexes) beatsScan(name slotName, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest) bool {
 	cost := 0
 	c.mu.Lock()
@@ -42,6 +43,7 @@ func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirep
 	} else if len(patterns) == 0 {
 		patterns = readablePatterns(reader, actor)
 	}
+	// A search of all keys counts as small only on an implicit board, which is the default board before its first write.
 	if slices.Contains(patterns, "**") {
 		return b.Implicit()
 	}

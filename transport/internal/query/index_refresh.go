@@ -27,7 +27,8 @@ func (u *update) follow(table journal.Table, id string) bool {
 	case table == journal.Invalidations:
 		u.refresh(nameOfRef(id), false)
 	default:
-		key, _, _ := strings.Cut(id, "\x00") // an old version that is retained for an item has its number behind the key
+		// If the record is an old version that is retained for an item, its id is the key, a zero byte and the version's number.
+		key, _, _ := strings.Cut(id, "\x00")
 		u.refresh(key, table == journal.Entries)
 	}
 	return true
@@ -50,29 +51,34 @@ func (x *index) addDependent(source, id uint32) {
 	x.listed += cap(x.dependents[source])
 }
 
-// refresh reads a source again. If only its versions have changed, and only by appending, it reads just the new ones.
+// refresh reads a source again. onlyVersions says that the journal reports a change of nothing but the key's versions. If all
+// earlier versions are then still in place, refresh reads just the new ones.
 func (u *update) refresh(name string, onlyVersions bool) {
 	k, isKey := u.all.b.Key(name), !strings.HasPrefix(name, messageNames) && !strings.HasPrefix(name, fileNames)
 	if _, known := u.names.Find(name); !known && isKey && !k.Live() {
 		return
 	}
 	n := u.sourceOf(name)
+	// now collects the source's documents. was has those that must be checked again, and from is the first version to read.
 	var now []uint32
 	was, dependents, from := u.sources[n], u.dependents[n], uint64(0)
 	keepsOldest := k.Live() && k.OldestVersion() == was.oldest
 	if onlyVersions && keepsOldest && len(was.documents) > 0 {
+		// If the last indexed version is still current, versions have only been appended, and the old documents need no check.
 		if last := u.documents[was.documents[len(was.documents)-1]].version; u.all.isCurrent(state.Ref{Key: name, Number: last}) {
 			now, from = was.documents, last+1
 			was, dependents = source{}, nil
 		}
 	}
 	for _, id := range was.documents {
-		u.setFlags(id, u.documents[id].flags|docRemoved) // unless it is judged below
+		u.setFlags(id, u.documents[id].flags|docRemoved) // judge clears this flag below if the version still exists
 	}
 	if kept := len(now); k.Live() {
 		u.sources[n].oldest = k.OldestVersion()
 		u.all.versions(name, k, from, &u.entry, func(r record, searched bool) bool {
-			if e := r.entry; searched || e.ForClaim != nil { // its item may yet name it
+			// A version that was written for an item is indexed even if no search finds it now, because it may yet become that
+			// item's result.
+			if e := r.entry; searched || e.ForClaim != nil {
 				id, known := u.find(was.documents, e.Version)
 				if !known {
 					id = u.addEntry(n, r.whole())
@@ -90,6 +96,7 @@ func (u *update) refresh(name string, onlyVersions bool) {
 	u.sources[n].documents = now
 	for _, id := range was.documents {
 		if flags := u.documents[id].flags; flags&docRemoved != 0 {
+			// The input of a triggered item has a second document at id+1, which is removed with it.
 			if u.removed.add(u.words.Length(id)); flags&docTriggered != 0 {
 				u.setFlags(id+1, docRemoved)
 				u.removed.add(u.words.Length(id + 1))
@@ -136,7 +143,8 @@ func (u *update) addEntry(n uint32, e *boardpb.Entry) uint32 {
 	return id
 }
 
-// addOther adds a message or a file, if the board has it. One with the same text keeps its document.
+// addOther indexes the message or file that is source n, if the board has it. was lists the source's earlier documents, and the
+// result lists its present ones. If the text has not changed, the earlier document is kept.
 func (u *update) addOther(n uint32, was []uint32) []uint32 {
 	d := document{source: n}
 	r, searched := u.record(u.all, d)
@@ -162,7 +170,8 @@ func (u *update) addOther(n uint32, was []uint32) []uint32 {
 func (u *update) judgeAgain(ids []uint32) {
 	for _, id := range ids {
 		if d := u.documents[id]; d.flags&docRemoved == 0 && u.scan.spend(0) {
-			if r, searched := u.record(u.all, d); !r.isEmpty() { // otherwise this update will remove it
+			// An empty record has left the board. This update removes its document when it reaches that source.
+			if r, searched := u.record(u.all, d); !r.isEmpty() {
 				u.judge(id, r, searched)
 			}
 		}
@@ -175,6 +184,7 @@ func (u *update) judge(id uint32, r record, searched bool) {
 	flags |= flagIf(r.current && (u.all.b.Invalidations() == 0 || u.all.b.Invalidation(state.EntryRef(r.entry)) == nil), docViewed)
 	if e := r.entry; e.GetTriggered() {
 		flags |= docTriggered | flagIf(u.all.isCopy(e), docCopy) | flagIf(u.all.copiesDeleted(e), docCauseDeleted)
+		// The second document of a triggered item's input is what a reader sees who may not read the item's cause.
 		withheld := record{entry: new(state.KeyScope).Shown(e), replaced: r.replaced}
 		u.setFlags(id+1, flags|docWithheld|flagIf(u.all.isDemoted(withheld), docDemoted))
 	}

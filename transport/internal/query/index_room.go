@@ -31,7 +31,8 @@ const (
 	shrunkShare    = 4           // an index whose board has shrunk to this fraction since its last use is mostly waste
 )
 
-// A shortage is why an index was given up. Its slot stays, so that the next search does not build it again.
+// A shortage is why an index was given up. The index's entry in Indexes.slots stays and holds the shortage, so that the next
+// search does not build the index again.
 type shortage struct {
 	way          string // the label that the searches get in the metrics meanwhile
 	until        time.Time
@@ -45,11 +46,11 @@ func (c *Indexes) budget(view *state.View) state.Budget {
 	return state.BudgetOf(view.Cluster())
 }
 
-// freeMemory is how much the indexes may still grow. They may use their share and the unused part of the budget. That share
-// comes out of the memory that a node reserves for a second copy of the state, so they must yield it while a snapshot is
-// installed or a board is restored. The caller holds mu.
+// freeMemory is how much the indexes may still grow. They may use 1/budgetShare of the budget on top of it, plus the unused part
+// of the budget. The part on top comes out of the memory that a node reserves for a second copy of the state. So the indexes must
+// give it up while a snapshot is installed or a board is restored. The caller holds mu.
 func (c *Indexes) freeMemory(view *state.View) int {
-	if c.host.Installing() { // which outdates every index anyway
+	if c.host.Installing() { // installing a snapshot outdates every index anyway
 		return -c.bytes
 	}
 	budget := c.budget(view)
@@ -62,14 +63,14 @@ func (c *Indexes) freeMemory(view *state.View) int {
 	return room - c.bytes
 }
 
-// freeDisk is how much their files may still grow.
+// freeDisk is how much the index files may still grow.
 func (c *Indexes) freeDisk(view *state.View) int {
 	return min(c.host.Spare(), diskPerLiveByte*int(view.StateBytes())+diskForAny-int(c.diskBytes.Load()))
 }
 
-// storage tells one update where to put its segments. The goroutine of that update holds the index.
+// storage tells one update where to put the segments (the pieces) of its index. The update's goroutine holds the index's lock.
 func (c *Indexes) storage(s *indexSlot, newest func() *state.View) rank.Storage {
-	const batchShare = 24 // of the budget
+	const batchShare = 24 // an update gathers documents in at most 1/24 of the budget
 	storage := rank.Storage{BatchBytes: min(int(c.budget(newest()).Bytes/batchShare), c.sizes.batch), SmallBytes: c.sizes.smallSegment}
 	if c.host.Create == nil {
 		return storage
@@ -143,6 +144,7 @@ func (c *Indexes) tidy(newest func() *state.View) {
 		b, disk := view.Board(s.name.board), s.disk
 		isUseless := b == nil || c.isOutdated(s, b)
 		switch {
+		// In the third case the index was given up earlier. Dropping its slot lets the next search build it again.
 		case isUseless, c.freeMemory(view) < 0, c.mayFitNow(s, view, freeDisk):
 			c.drop(s)
 			freeDisk += disk
@@ -161,7 +163,9 @@ func (c *Indexes) tidy(newest func() *state.View) {
 // trimJournal keeps an index that nobody searches from holding ever more of the journal.
 func (c *Indexes) trimJournal(s *indexSlot, b *state.Board) {
 	switch x := &s.index; {
+	// There is nothing to trim during an update, without a board, or before the index is built.
 	case s.updating.Load() != nil, b == nil, x.origin.journal == nil:
+	// The board has a new journal, so it was replaced or loaded anew, and the index is outdated.
 	case x.origin.journal != b.Journal().Of:
 		c.drop(s)
 	default:

@@ -37,10 +37,11 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 	return r, false
 }
 
-// selection picks the documents that a walk would visit, and counts archived messages as it does.
+// selection picks the documents that a scan would visit. Like a scan, it counts the archived messages in all.archived.
 func (x *index) selection(all *records) *rank.Selection {
 	keys, messages, files := all.has(boardpb.Surface_SURFACE_KV), all.has(boardpb.Surface_SURFACE_TRANSCRIPT), all.has(boardpb.Surface_SURFACE_FILE)
-	if keys && messages && files { // only a search of everything has those
+	// Only a search without a pattern and without a key scope covers all three, and the index keeps that selection ready.
+	if keys && messages && files {
 		all.archived += x.archived
 		return &x.everything
 	}
@@ -58,6 +59,7 @@ func (x *index) selection(all *records) *rank.Selection {
 	selected := new(rank.Selection)
 	for id := range x.documents {
 		switch d := &x.documents[id]; {
+		// The search does not cover this document's source, so the document is skipped.
 		case !within[d.source]:
 		case d.isArchived():
 			all.archived++
@@ -75,6 +77,8 @@ func (d *document) isArchived() bool { return d.flags&(docArchived|docRemoved) =
 // hidden from the reader.
 func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
 	f := d.flags
+	// The input of a triggered item has two documents. The first has what the trigger copied from the cause, and is gone once the
+	// cause is deleted. The second (docWithheld) lacks that copy, and is for readers who may not see the cause.
 	isGone := f&(docRemoved|docHidden) != 0 || f&(docCauseDeleted|docWithheld) == docCauseDeleted
 	repeatsCause := f&docCopy != 0 && causeSearched
 	isForOtherReaders := causeWithheld != (f&docWithheld != 0)
@@ -87,18 +91,20 @@ func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
 	return rank.Searched
 }
 
-// withholds tells whether a reader gets the input of a triggered item without what its cause says.
+// withholds tells whether a reader with this key scope may not see the cause of the triggered item d. That reader gets the item's
+// input without what was copied from the cause.
 func (x *index) withholds(scope *state.KeyScope, d document) bool {
 	return scope != nil && (strings.HasPrefix(x.names.At(d.cause), messageNames) || !scope.Reaches(x.names.At(d.cause)))
 }
 
-// walkOrder compares two documents as a walk orders them.
+// walkOrder compares two documents by the order in which a scan visits them.
 func (x *index) walkOrder(a, b int) int {
 	first, second := x.documents[a], x.documents[b]
 	if first.source != second.source {
 		return strings.Compare(x.names.At(first.source), x.names.At(second.source))
 	}
-	if max(first.version, second.version) < x.sources[first.source].oldest { // of the versions that are retained beyond the history, the newest comes first
+	// Both versions have left the key's history, and are retained for an item. A scan visits the newest of those first.
+	if max(first.version, second.version) < x.sources[first.source].oldest {
 		return cmp.Compare(second.version, first.version)
 	}
 	return cmp.Compare(first.version, second.version)
@@ -120,6 +126,7 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 	q.Ranker = func(entries func(func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
 		defer x.release()
 		within, selected := make([]bool, len(x.sources)), new(rank.Selection)
+		// The subscribed keys are ranked, except for the pinned ones: their patterns come last, and set within to false again.
 		for n, text := range slices.Concat(q.Subscribe, q.Pinned) {
 			pattern, _ := state.ParsePattern(text) // the view has checked it
 			for i := range uint32(len(x.sources)) {

@@ -11,9 +11,9 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// An update is one round of work that brings an index towards the state of a board: a part of a build, or all of a short
-// catch-up. Each round gets the newest View, because an old View keeps everything that was replaced since in memory and on disk.
-// If the update's scan stops, the index is of no further use.
+// An update is one round of work that brings an index towards the state of a board: a part of a build, or all of a short catch-up.
+// Each round gets the newest View, because holding an old View would keep all records that have been replaced since, in memory and
+// on disk. If the update's scan stops, the index is of no further use.
 type update struct {
 	*index
 	all    *records
@@ -21,7 +21,7 @@ type update struct {
 	writer *rank.Writer
 	entry  boardpb.Entry
 
-	roundBytes int // of values, after which the round ends with the current key
+	roundBytes int // after reading this many bytes of values, the round ends with the current key
 	read       int
 	err        error // of the writer
 }
@@ -38,6 +38,8 @@ func (u *update) run(storage rank.Storage) {
 	u.writer = u.words.Writer(storage, func(bytes int) bool { return u.scan.spend(bytes / mergeSpeed) })
 	u.scan.into = u.writer.Read
 	u.trimJournal(b)
+	// The journal lists the board's changed records. It is not enough if the index is new, if the board's settings or feature
+	// level have changed, or if the index has given up its place in the journal. The whole board must then be walked.
 	if u.origin != originOf(b) || u.at.Of == nil && !u.walking {
 		u.beginWalk()
 	}
@@ -57,8 +59,8 @@ func (u *update) check(err error) {
 	}
 }
 
-// beginWalk prepares to compare the index with the whole board, which reads only the values that it lacks.
-// What has gone is removed first, so that it makes room for what is new.
+// beginWalk prepares to compare the index with the whole board. That walk reads only the values that the index lacks. Records that
+// have left the board are removed from the index first, to make room for the new ones.
 func (u *update) beginWalk() {
 	b := u.all.b
 	u.origin, u.at, u.walking, u.nextKey = originOf(b), b.Journal(), true, ""
@@ -83,6 +85,7 @@ func (u *update) walk() {
 		return u.scan.spend(0)
 	})
 	if !u.walking {
+		// TextIDs lists keys, messages and files. Returning false for the table of entries skips the keys, which are done.
 		u.all.b.TextIDs(func(table journal.Table, id string) bool { return table != journal.Entries && u.follow(table, id) })
 	}
 }

@@ -76,7 +76,8 @@ func readActivity(b *state.Board, q *wirepb.ActivityQuery, answer *wirepb.ReadRe
 	return nil
 }
 
-// forecastPatterns gives the scope check and the read the same default.
+// forecastPatterns returns the query's patterns, with "**" in place of a missing or empty one. The check of the caller's
+// credential and the read both use it, so they agree on that default.
 func forecastPatterns(q *wirepb.ForecastQuery) []string {
 	patterns := make([]string, max(1, len(q.Patterns)))
 	copy(patterns, q.Patterns)

@@ -15,7 +15,7 @@ import (
 // A worker with --git lands a job's changes: it merges them into a branch. It keeps a note of its progress on the board for each
 // attempt (package landnote). This file checks those notes, and turns them into what readers see.
 
-// refForm is a constant: the refs that a note may name. People paste these into a shell.
+// refForm is a constant: the form of the Git refs that a note may contain. It is strict, because people paste these into a shell.
 var refForm = lazyregexp.New(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
 
 // landingsOf describes the attempts at an item that have a note, the newest first.
@@ -25,12 +25,12 @@ func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {
 			all = append(all, landing)
 		}
 	}
-	// An item that is postponed hands the same work from attempt to attempt.
+	// A postponed item hands the same work from attempt to attempt, so such repeats are listed only once.
 	return slices.CompactFunc(all, func(x, y *wirepb.Landing) bool { return x.Ref != "" && x.Ref == y.Ref && x.Commit == y.Commit })
 }
 
-// presentLanding is the landing of an item's last attempt. It is nil if there is none, or if that attempt's result was sent
-// back.
+// presentLanding is the landing of an item's last attempt, or nil if that attempt has no note. It is also nil if the attempt and
+// the item disagree on whether the work is done, as when the attempt's result was sent back for another try.
 func presentLanding(b *state.Board, l *boardpb.Lease) *wirepb.Landing {
 	notes := b.ItemReview(l.GetKey()).GetNotes()
 	if len(notes) == 0 || !isLastAttempt(l, notes[0].Generation) ||
@@ -40,8 +40,8 @@ func presentLanding(b *state.Board, l *boardpb.Lease) *wirepb.Landing {
 	return landingOf(l, notes[0])
 }
 
-// isLastAttempt tells whether a generation is that of an item's newest attempt. The item's own generation tells that only while
-// it is held, because some endings raise it without a grant.
+// isLastAttempt tells whether a lease generation is that of an item's newest attempt. l.Generation shows that only while the item
+// is held, because some ways of ending an attempt raise it without starting a new attempt.
 func isLastAttempt(l *boardpb.Lease, generation uint64) bool {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
 		return l.Generation == generation
@@ -55,7 +55,8 @@ func completed(l *boardpb.Lease, generation uint64) bool {
 	})
 }
 
-// landingOf is nil for a note that work --git would not have written. Any holder may store any JSON.
+// landingOf converts a stored note. It returns nil for a note that a worker with --git would not have written. It must check that,
+// because whoever holds an item may store any JSON as a note.
 func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
 	const maxFiles, maxName, maxProblem, maxRef = 100, 256, 1024, 2048
 	var note landnote.Note
@@ -99,6 +100,8 @@ func stageOf(l *boardpb.Lease, generation uint64, note landnote.Note) string {
 	passesWorkOn := underWay && note.Next != nil
 	leftWorkBehind := note.Stage == landnote.Saved || note.Stage == landnote.HeldUp || passesWorkOn
 	switch {
+	// The note is still true if the attempt changed nothing, or landed and completed the item, or was held up and has postponed
+	// the item, or is still running.
 	case note.Stage == landnote.Unchanged,
 		note.Stage == landnote.Landed && note.Commit != "" && completed(l, generation),
 		note.Stage == landnote.HeldUp && last && postponed,

@@ -18,8 +18,9 @@ import (
 // This file answers a query for the output of an item's attempts. A client that follows the output asks again with the offsets
 // that it has reached.
 
-// After an attempt has ended, its worker may still send output: within a second or two if the job has not printed
-// yet, and otherwise until it has stopped the job, which gets 10 s for that.
+// A worker may still send output for some time after an attempt has ended. If the job has not printed yet, that happens within a
+// second or two, which firstWordsMs covers. Otherwise it can go on until the worker has stopped the job. The job gets 10 s to
+// stop, which lastWordsMs covers.
 const firstWordsMs, lastWordsMs = 3000, 15_000
 
 func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -32,6 +33,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	for _, a := range all {
 		out.Attempts = append(out.Attempts, attemptRow(b, actor, a))
 	}
+	// Find the attempt that the query asks for. A zero in the query matches any attempt, and the newest comes first.
 	at := slices.IndexFunc(all, func(a attemptreads.Attempt) bool {
 		return cmp.Or(q.Attempt, a.Log.Number) == a.Log.Number && cmp.Or(q.Generation, a.Log.Generation) == a.Log.Generation
 	})
@@ -39,7 +41,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 		log := outputOf(b, actor, all[at])
 		out.Generation, out.More = all[at].Log.Generation, mayPrint(all[at], log, nowMs(b), at == 0)
 		addPieces(out, q, log)
-	} else if q.Attempt > 0 { // a follower whose generation is no longer listed goes on with the next
+	} else if q.Attempt > 0 { // a missing generation is no error: a client that follows the output goes on with the next one
 		return hint.Set(refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s lists no attempt %d", q.Key, q.Attempt), ""),
 			hint.New("see its newest attempt: {logs $key}", q.Key))
 	}
@@ -47,10 +49,10 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	return nil
 }
 
-// mayPrint tells whether more output of an attempt may still come.
+// mayPrint tells whether more output of an attempt may still come. newest says that the item has no later attempt.
 func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
 	switch since, cause := now-a.Grant.EndedWallMs, a.Grant.EndedBy; {
-	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED:
+	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED: // the attempt is still running
 		return true
 	case log.GetLast(), cause == boardpb.EndedBy_ENDED_BY_EXPIRED, cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
 		return false
@@ -63,18 +65,20 @@ func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest
 
 // streamReader turns the pieces of one stream into those of an answer.
 type streamReader struct {
-	next    uint64 // the offset up to which the reader has all
+	next    uint64 // the offset up to which the client has the output
 	pending []byte // the start of a character or an escape sequence, which the next piece continues
 	midLine bool
 }
 
 func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.AttemptLog) {
+	// In both maps, true stands for stdout and false for stderr.
 	readers := map[bool]*streamReader{true: {next: q.FromStdout}, false: {next: q.FromStderr}}
 	ends := map[bool]uint64{true: log.GetStdoutBytes(), false: log.GetStderrBytes()}
 	if log.GetStdoutIsResult() {
 		ends[true] = 0
 	}
-	// The two empty pieces report what is missing at the end.
+	// An empty piece is added at the end of each stream, so that output which was dropped after the last stored piece is reported
+	// too.
 	for _, stored := range slices.Concat(log.GetOutput(), []*boardpb.Output{{Stdout: true, Offset: ends[true]}, {Offset: ends[false]}}) {
 		piece := readers[stored.Stdout].read(stored, q.Raw, out.More || logtail.End(stored) < ends[stored.Stdout])
 		if piece.Dropped > 0 || piece.Text != "" || len(piece.Data) > 0 {
@@ -84,6 +88,8 @@ func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.Attempt
 	out.NextStdout, out.NextStderr = readers[true].next, readers[false].next
 }
 
+// read returns the part of a stored piece that the client lacks: as bytes if raw is set, and otherwise as cleaned text. more says
+// that further output may follow, so the text leaves an incomplete character or escape sequence for the next piece.
 func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogPiece {
 	piece := &wirepb.LogPiece{Stdout: stored.Stdout}
 	if stored.Offset > r.next+uint64(len(r.pending)) {
@@ -101,7 +107,8 @@ func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogP
 		piece.Data = data
 		return piece
 	}
-	if piece.Text = logtail.Clean(data); r.midLine && logtail.Overwrites(data) { // the reader cannot take back what it has shown
+	// Output such as a progress bar overwrites its line. The client cannot take back what it has shown, so it gets a new line.
+	if piece.Text = logtail.Clean(data); r.midLine && logtail.Overwrites(data) {
 		piece.Text = "\n" + piece.Text
 	}
 	r.midLine = data[len(data)-1] != '\n'

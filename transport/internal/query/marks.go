@@ -18,7 +18,7 @@ import (
 // others. This file adds marks to answers, and gathers what else the holder of an item must know about its input.
 
 const (
-	restsOnNamed    = 4 // so that a full page of marks fits into an answer
+	restsOnNamed    = 4 // the invalidated sources that one mark lists; few, so that a full page of marks fits into an answer
 	inputMarksNamed = 5
 	pageMarkBytes   = 1 << 20
 )
@@ -50,7 +50,7 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	count := 0
 	eachInputMark(b, l, func(m *boardpb.Mark) {
 		list := &wrong
-		if state.MarkUnknown(m) { // it must not crowd out what is known to be wrong
+		if state.MarkUnknown(m) { // a mark of unknown validity must not crowd out one of a value that is known to be wrong
 			list = &unknown
 		}
 		if count++; len(*list) < inputMarksNamed {
@@ -72,8 +72,9 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	return notes
 }
 
-// isHeldByItsPoster tells whether a job has assigned a child item to its own name, and somebody of that name now holds it. That
-// deserves a note, because the job may have meant to ask the person who runs its worker, and the board cannot know.
+// isHeldByItsPoster tells whether a job has assigned a child item to the name under which the job itself runs, and somebody with
+// that name now holds the item. The holder is told so, because the job may have meant the item for the person who runs its worker.
+// The board cannot tell that person from the worker.
 func isHeldByItsPoster(l *boardpb.Lease, input *boardpb.Entry) bool {
 	return leaseinfo.IsAssignedChild(l) && l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Assignee == input.GetAuthor()
 }
@@ -87,15 +88,18 @@ func deletedCause(b *state.Board, e *boardpb.Entry) (cause state.Ref, deleted bo
 	return cause, cause.Kind == state.RefKey && triggercause.WasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
 }
 
-// gapsWithFeeders returns what an item's input lacks: the stored gaps, and the number of feeders. A feeder is an unfinished item
-// whose completion will make a trigger post into a pattern that l comes after. l may be nil.
+// gapsWithFeeders returns what the input of item l lacks: the gaps that are stored with the item, and the number of its feeders.
+// l.After has the patterns whose items l waits for. A feeder is an unfinished item whose completion will make a trigger post
+// another item into one of those patterns. l may be nil.
 func gapsWithFeeders(b *state.Board, l *boardpb.Lease) *boardpb.InputGaps {
 	var fed []state.Pattern
 	state.Patterns(l.GetAfter(), func(entry string, _ uint32) {
 		p, _ := state.ParsePattern(entry)
 		fed = append(fed, p)
 	})
-	n, gaps := board.CountFeeders(b, 0, l.GetKey(), fed...), lineage.Gaps(l) // with 0, all that are pending count as later
+	// CountFeeders counts as Later the feeders that were posted from a given position on. With 0, those are all but the parked
+	// ones.
+	n, gaps := board.CountFeeders(b, 0, l.GetKey(), fed...), lineage.Gaps(l)
 	if n.Later+n.Parked > 0 {
 		gaps = cmp.Or(proto.CloneOf(gaps), &boardpb.InputGaps{})
 		gaps.Feeders = n.Later + n.Parked
@@ -116,6 +120,7 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 	var own []string
 	if k := b.Key(l.Key); k.Live() {
 		newest := k.NewestHeader()
+		// The input is always checked. The key's newest version is checked too, unless the current attempt wrote it.
 		if own = append(own, versionRef(l.Key, cmp.Or(l.PostedVersion, newest.Version))); newest.Generation != l.Generation {
 			own = append(own, refOf(newest))
 		}
@@ -124,12 +129,14 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 		own = append(own, p.PartialRefs...)
 	}
 	for i, ref := range own {
-		if !slices.Contains(own[:i], ref) && ref != l.Retried.GetResultRef() { // the claim says that this was sent back, and the job replaces it
+		// Skip repeats, and a result that was sent back for another try. The claim already says that it was, and the job replaces
+		// it.
+		if !slices.Contains(own[:i], ref) && ref != l.Retried.GetResultRef() {
 			visit(ref)
 		}
 	}
 	for keys := donePrerequisites(b, l, ""); len(keys) > 0; keys = donePrerequisites(b, l, keys[len(keys)-1]) {
-		keys = keys[:min(len(keys), filesPageItems)] // the list may have gaps after one page
+		keys = keys[:min(len(keys), filesPageItems)] // beyond its first page, the list may lack keys
 		for _, key := range keys {
 			visit(b.Lease(key).ResultRef)
 		}
@@ -152,6 +159,8 @@ func AddMarks(b *state.Board, r *boardpb.Result) {
 	r.NeedsMarks = false
 	ref := state.Ref{Kind: state.RefKey, Key: r.Key, Number: cmp.Or(r.PostedVersion, r.Version)}.String()
 	unknown := &boardpb.Mark{Ref: ref, More: true}
+	// For a granted claim, the marks go into the notes on the item's input. Any other result gets the mark of the value that it
+	// shows.
 	switch isGrant := r.Outcome == boardpb.Outcome_OUTCOME_OK; {
 	case isGrant && b == nil:
 		r.InputNotes = &boardpb.InputNotes{Marks: []*boardpb.Mark{unknown}, Gaps: r.InputNotes.GetGaps(), DeletedCause: r.InputNotes.GetDeletedCause()}

@@ -19,6 +19,7 @@ func MemoryBudget(view *state.View) *wirepb.MemoryBudget {
 		SmallestNode: b.Smallest.GetName(), SmallestNodeBytes: b.Smallest.GetMemoryBytes(), SafeBytes: state.SafeBudget(b.Smallest.GetMemoryBytes())}
 }
 
+// room says how much a board may still grow under its own size limit and under the cluster's memory and disk budgets.
 func room(b *state.Board) *wirepb.Room {
 	underCap, underBudget := b.Room()
 	if !b.AtLevel(state.Level3) {
@@ -32,10 +33,11 @@ func room(b *state.Board) *wirepb.Room {
 		MemoryBytes: underBudget, DiskBytes: &disk.Left, LargeValueBytes: values.LargeBytes, ReferenceBytes: disk.ReferenceBytes}
 }
 
-// roomForOlderClients puts both budgets into the one number that a client up to 0.5.0 compares with the whole size of
-// its items. No number is right for all sizes, so it is right for a usual prompt.
+// roomForOlderClients combines the room under the memory budget and under the disk budget into one number. A client up to 0.5.0
+// knows only that number, and compares it with the total size of the items that it wants to post. No number is right for items of
+// all sizes, so this one is computed for items whose input is a prompt of the usual size.
 func roomForOlderClients(memory uint64, disk *state.DiskRoom) uint64 {
-	const prompt, rest = 8 << 10, 400 // the live bytes of an item
+	const prompt, rest = 8 << 10, 400 // the bytes of such an item: its input, and everything else
 	asCounted := prompt + rest + disk.ItemBytes
 	return min(memory*asCounted/(disk.ReferenceBytes+rest+disk.ItemBytes), disk.Left*asCounted/(prompt+rest))
 }

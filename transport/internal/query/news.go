@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	newsNamed    = 20 // results and keys of the plan
+	newsNamed    = 20 // the most entries in each list of an answer: returned results, changes of the plan, invalidated sources
 	sendersNamed = 5
 )
 
@@ -89,12 +89,13 @@ func (n news) isFresh() bool {
 	return fresh
 }
 
-// sentBack visits the caller's items whose results were sent back. It leaves out those that the caller's loop (its session) has
-// claimed again, because the grant has told it.
+// sentBack visits the items whose results the caller wrote, and somebody has sent back for another try. It leaves out the items
+// that the caller's loop (its session) has claimed again, because the answer to that claim has already told the caller.
 func (n news) sentBack(each func(key string) bool) {
 	n.b.SentBack(n.name, n.afterRev, func(key string) bool { return n.loop != "" && n.b.Lease(key).GetLoop() == n.loop || each(key) })
 }
 
+// lost lists the leases that the caller's loop has lost after afterRev, and has not yet been told of.
 func (n news) lost() (lost []*boardpb.Ended) {
 	if l := n.b.Loop(n.loop); l.GetPrincipal() == n.name {
 		for _, e := range l.GetUntold() {
@@ -106,7 +107,8 @@ func (n news) lost() (lost []*boardpb.Ended) {
 	return lost
 }
 
-// planChanges calls each for the newest version of the keys that say what the team is to do, if somebody else wrote it lately.
+// planChanges visits the keys that say what the team is to do: objective, plan, and those below plan/. It calls each with a key's
+// newest version if somebody other than the caller wrote that after afterRev.
 func (n news) planChanges(each func(*boardpb.Entry) bool) {
 	going := true
 	visit := func(k *state.Key) bool {

@@ -37,7 +37,8 @@ func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.Invalidated
 	return sources
 }
 
-// followInvalidations goes through all that rests on an invalidated record.
+// followInvalidations visits every record that rests on an invalidated one, which means that it cites it directly or through
+// others. It skips the invalidations that the caller made itself.
 func (n news) followInvalidations(afterRev uint64, usedIn map[string]string) {
 	var fresh, older []*boardpb.Invalidation
 	n.b.EachInvalidation(func(v *boardpb.Invalidation) bool {
@@ -63,8 +64,8 @@ func (n news) followInvalidations(afterRev uint64, usedIn map[string]string) {
 	}
 }
 
-// noteUse notes the invalidated records that an entry of the caller rests on. The entry may be nil. Its mark names only a
-// limited number of them, so the caller can add more in known.
+// noteUse adds to usedIn the invalidated records that the entry e rests on, if e is the caller's. e may be nil. The board's
+// warning about e (its mark) lists only a limited number of those records, so known may give further ones.
 func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]string, known ...string) {
 	if e == nil || !n.standsBy(e) {
 		return
@@ -89,8 +90,8 @@ func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 	return refs, enough
 }
 
-// eachCiting visits what cites a record, directly or through others. It goes on only once from each record in seen,
-// so that all walks together take linear time.
+// eachCiting visits the records that cite ref, directly or through others. Several calls share seen, and none of them follows the
+// citations of a record that is already in it. So all calls together take linear time.
 func (n news) eachCiting(ref string, seen map[string]bool, each func(*boardpb.Entry)) {
 	for queue := []string{ref}; len(queue) > 0; queue = queue[1:] {
 		n.b.CitedBy(queue[0], func(citing string) bool {
@@ -120,7 +121,8 @@ func (n news) standsBy(e *boardpb.Entry) bool {
 	return all.isCurrent(state.Ref{Key: e.Key, Number: e.Version}) || all.roleOf(e) == kindResult
 }
 
-// findInHeldItems notes what was invalidated under the caller's items while it worked. Their claims have told the rest.
+// findInHeldItems adds to usedIn the inputs of the caller's held items, or their sources, that were invalidated after the item was
+// claimed. The answer to the claim has already reported earlier invalidations.
 func (n news) findInHeldItems(afterRev uint64, usedIn map[string]string) {
 	var held []*boardpb.Lease
 	if n.b.Loop(n.loop).GetPrincipal() == n.name {

@@ -33,6 +33,7 @@ func readPhase(b *state.Board, actor *boardpb.Actor, q *wirepb.PhaseQuery, answe
 }
 
 func listPhases(b *state.Board, actor *boardpb.Actor, q *wirepb.PhasesQuery, answer *wirepb.ReadResponse) {
+	// The actor decides whose data the list includes. Without an actor it includes none.
 	if !q.Data {
 		actor = nil
 	}

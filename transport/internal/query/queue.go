@@ -33,11 +33,13 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 			out.Stranded.Key = example.Key
 		}
 	}
-	out.Counts.Parked += out.Counts.Cancelled // for older clients
+	// Older clients do not know the count of cancelled items, so Parked includes it.
+	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
+	// Owed items are those that triggers have yet to post. Blocked includes them, so that older clients wait for them too.
 	out.Owed = b.OwedItems(pattern)
-	out.Counts.Blocked += out.Owed // so that older clients wait for them too
+	out.Counts.Blocked += out.Owed
 	if q.Feeders != nil {
 		out.Feeders = feedersOf(b, pattern, q.Feeders)
 	}
@@ -47,7 +49,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
 			shown := state.CloneLease(l)
-			shown.Needs, shown.After = nil, nil // ten long lists would not fit into an answer
+			shown.Needs, shown.After = nil, nil // these lists can be long, and those of ten parked items would not fit into an answer
 			out.Parked = append(out.Parked, shown)
 		}
 	}
@@ -55,7 +57,8 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	return nil
 }
 
-// feedersOf is nil if no trigger on done items feeds a pattern.
+// feedersOf counts the feeders of the pattern fed: the unfinished items whose completion will make a trigger post items into it.
+// It returns nil if there is no such trigger.
 func feedersOf(b *state.Board, fed state.Pattern, q *wirepb.FeedersQuery) *wirepb.Feeders {
 	patterns := b.FeederPatterns(fed)
 	if len(patterns) == 0 {
@@ -93,7 +96,8 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			row.InputRef = versionRef(l.Key, item.Input.Version)
 		}
 		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
-			row.Result, row.Attachments, row.ResultWithheld, row.ResultGone = nil, nil, true, true // older clients know only the second mark
+			// The caller may not read the result. Older clients do not know ResultWithheld, so ResultGone is set too.
+			row.Result, row.Attachments, row.ResultWithheld, row.ResultGone = nil, nil, true, true
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs
@@ -105,7 +109,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			}
 		}
 		out.Items = append(out.Items, row)
-		room.bytes += 48 * len(row.Sums) // the most that a count takes
+		room.bytes += 48 * len(row.Sums) // one of the sums takes at most 48 bytes in the answer
 		if room.isFullAfter(row.InputMark, row.ResultMark) {
 			out.Next = l.Key
 			break

@@ -232,10 +232,11 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	return nil
 }
 
-// get fills in the key's lease and mode even if it refuses because the key has no value.
+// get answers with the value of a key. If the key has none, get returns a refusal, but still fills in the key's lease and mode.
 func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entry, count, lease, mode, refused := board.Get(b, q.Key)
 	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: lease, Mode: mode, Mark: b.Mark(entry)}}
+	// A held item gets the notes on its input, unless the read is of an earlier rev (Past) or of a single execution (Within).
 	if lease.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && !b.Past() && b.Within() == "" {
 		answer.GetGet().InputNotes = InputNotes(b, lease)
 	}
@@ -263,6 +264,7 @@ func diff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boa
 		return refused
 	}
 	out := make([]*wirepb.DiffItem, len(found))
+	// The page ends early if its marks (warnings of invalidation) would make it too large to send.
 	var room markRoom
 	for i, d := range found {
 		change := wirepb.Change_CHANGE_CHANGED
@@ -378,7 +380,8 @@ func leaseRow(b *state.Board, actor *boardpb.Actor, row board.LeaseRow) *wirepb.
 		hold := b.HoldOn(row.Lease.Key)
 		out.HeldBack, out.Rule = hold.Why, hold.Rule.GetPattern()
 	}
-	if row.ExpiresT != 0 { // an estimate: only board time decides
+	// The wall time of the expiry is only an estimate, because leases expire by the board's own clock.
+	if row.ExpiresT != 0 {
 		out.ExpiresWallMs = b.Wall() + row.ExpiresIn
 	}
 	return out

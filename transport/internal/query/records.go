@@ -17,10 +17,11 @@ type record struct {
 	entry    *boardpb.Entry
 	message  *boardpb.Message
 	file     *boardpb.File
-	replaced bool // it was appended to a key that has been set since
-	current  bool // its key holds it now
+	replaced bool // the entry was appended to a key that has been set since
+	current  bool // the entry is part of its key's present value
 
-	// In a walk, the entry is a header until whole reads it from this place.
+	// A walk reads only the header of an entry, which lacks the value. The method whole then reads the value from among, at the
+	// index place.
 	among state.Entries
 	place int
 }
@@ -39,8 +40,8 @@ func (r record) whole() *boardpb.Entry {
 type records struct {
 	b        *state.Board
 	pattern  state.Pattern
-	keysOnly bool            // as in a view
-	archived int             // messages that the last walk passed
+	keysOnly bool            // leave out messages and files, as a view does
+	archived int             // the number of archived messages that the last walk skipped
 	files    []*boardpb.File // of the board, once an index has asked for one
 }
 
@@ -87,7 +88,8 @@ func (s *records) walk(from string, each func(record) bool) {
 // prefetched is how many versions of a key are fetched from memory together.
 const prefetched = 16
 
-// walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
+// walkKey visits the current entries of a key. It also visits the older versions that were appended, or that are the input or the
+// result of an item.
 func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
 	return s.versions(key, k, 0, e, func(r record, searched bool) bool {
 		isLeftOut := !searched || s.isCopy(e) || s.copiesDeleted(e)
@@ -102,8 +104,8 @@ func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched b
 	return record{entry: e, replaced: !wanted, current: current}, wanted || e.Appended
 }
 
-// versions visits the versions of a key since it was last deleted, beginning with version from. With 0, it first visits the
-// spared ones: old versions that have left the history, but stay because an item names them.
+// versions visits the versions of a key since it was last deleted, beginning with version from. If from is 0, it first visits the
+// spared versions: those that have left the key's history, but are kept because an item refers to them.
 func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, each func(r record, searched bool) bool) (more bool) {
 	visit := func(among state.Entries, place int, current bool) bool {
 		among.ReadHeader(place, e)
@@ -128,8 +130,8 @@ func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Ent
 	return more
 }
 
-// isCopy tells whether e is the input of a triggered item that only repeats its cause, and that cause is searched too. Every
-// finding would otherwise come twice.
+// isCopy tells whether e is the input of a triggered item that only repeats its cause, and the search covers that cause too. The
+// cause is the record that made a trigger post the item. A search skips such copies, or it would return each such text twice.
 func (s *records) isCopy(e *boardpb.Entry) bool {
 	if !e.Triggered {
 		return false
@@ -230,7 +232,8 @@ func (s *records) isInvalidated(r record) bool {
 	return s.b.Invalidation(state.EntryRef(r.entry)) != nil || r.entry.Triggered && s.b.Invalidation(r.entry.Cites[0]) != nil
 }
 
-// leftOut names what the last whole walk did not look at, although the caller has not excluded it.
+// leftOut describes what the last whole walk did not look at, although the search's pattern did not exclude it. withinScope says
+// that the caller's credential covers the whole pattern.
 func (s *records) leftOut(withinScope bool) (what []string) {
 	switch {
 	case !withinScope && s.isEverything():

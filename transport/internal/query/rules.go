@@ -12,7 +12,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// ruleRows lists the rules that overlap a pattern and govern keys that the caller may read.
+// ruleRows lists the queue rules, such as pauses and rate limits, that overlap a pattern and govern keys that the caller may read.
 func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wirepb.RuleRow) {
 	scope := board.CredentialByID(b.Cluster(), actor.GetCredential()).GetKeys()
 	for _, r := range b.RuleStates() {
@@ -23,6 +23,7 @@ func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wi
 		if concerns && r.Matcher.Overlaps(p) {
 			rule := state.CloneRule(r.QueueRule)
 			rule.Grants = nil
+			// Hold(1, 1) asks whether the rule would refuse one more claim now.
 			row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
 			b.Triggers(func(t *boardpb.Trigger) bool { row.Warning = holdsUpNotices(b, r, t); return row.Warning == "" })
 			rows = append(rows, row)

@@ -19,7 +19,8 @@ func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest
 		return nil
 	}
 	want := readReach(request)
-	if q := request.GetLoopStatus(); q != nil && view.Board(request.Board) != nil { // it shows the keys that the loop holds
+	// The status of a loop (a client's session) shows the keys that it holds. So the loop of another caller needs the whole board.
+	if q := request.GetLoopStatus(); q != nil && view.Board(request.Board) != nil {
 		loop := view.Board(request.Board).Loop(q.Loop)
 		want.Whole = loop != nil && loop.Principal != state.Principal(actor)
 	}
@@ -40,13 +41,15 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 	case *wirepb.ReadRequest_Steps:
 		return keys(q.Steps.GetKey())
 	case *wirepb.ReadRequest_Waits:
-		if list := q.Waits.GetList(); list == wirepb.WaitsQuery_LIST_ASKED || list == wirepb.WaitsQuery_LIST_LEFT { // these leave out what the caller may not see
+		// These two lists need no particular key, because they leave out what the caller may not see.
+		if list := q.Waits.GetList(); list == wirepb.WaitsQuery_LIST_ASKED || list == wirepb.WaitsQuery_LIST_LEFT {
 			return keys()
 		}
 		return keys(q.Waits.GetKey())
 	case *wirepb.ReadRequest_Logs:
 		return keys(q.Logs.GetKey())
 	case *wirepb.ReadRequest_Review:
+		// A pointer belongs to no key, so a query for one needs the whole board.
 		if q.Review.GetPointer() == "" {
 			return keys(q.Review.GetKey())
 		}

@@ -39,6 +39,7 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	if n := len(q.Select.Order); n > maxOrderPaths {
 		return refusal.BadField("order", fmt.Sprintf("order has %d paths, and the limit is %d", n, maxOrderPaths), "sort by fewer paths")
 	}
+	// A selection that turns out to be large waits for its turn among the large ones, which bounds the node's memory.
 	var turn largeTurn
 	defer turn.release()
 	var rows []*candidate
@@ -74,6 +75,7 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	if q.Select.Distinct {
 		rows = slices.DeleteFunc(rows, func(row *candidate) bool { return row.repeats })
 	}
+	// leads is highest for the value that matches the search's words best, and 0 for a value without them.
 	leads, scores := make([]int, s.Documents), make([]float64, s.Documents)
 	for place, hit := range s.Best(s.Matches + 1) {
 		leads[hit.ID], scores[hit.ID] = s.Matches-place, hit.Score

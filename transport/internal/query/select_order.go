@@ -52,7 +52,8 @@ func (o *sorter) excerpt(members []any) excerpt {
 	return excerptOf(o.key, o.pivot)
 }
 
-// sort orders rows whose excerpts have one pivot, and marks the repeats. If the scan stops, the order means nothing.
+// sort orders rows whose excerpts were made with the same pivot. It sets repeats in each row whose key equals that of the row
+// before it. If the search is cancelled meanwhile, the order means nothing.
 func (o *sorter) sort(rows []*candidate) {
 	slices.SortFunc(rows, func(a, b *candidate) int {
 		if !o.scan.spend(0) {
@@ -72,7 +73,8 @@ func (o *sorter) sort(rows []*candidate) {
 	}
 }
 
-// breakTie reads the values again, with one of them as the pivot. That skips whatever they share, however long it is.
+// breakTie orders rows whose excerpts are equal. It reads their values again, and makes new excerpts with the key of one of these
+// rows as the pivot. The new excerpts begin behind the prefix that the keys share, however long it is.
 func (o *sorter) breakTie(rows []*candidate) {
 	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(o.board.EntryByRef(rows[len(rows)/2].ref).Value)))
 	for _, row := range rows {

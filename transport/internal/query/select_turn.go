@@ -2,13 +2,14 @@ package query
 
 import "context"
 
-// A selection is large once it has seen so many values, or one of so many bytes. Up to there it takes a few MiB.
+// A selection is a search that filters and sorts JSON values. It counts as large once it has seen manyValues values, or one value
+// of more than largeValueBytes. Until then it takes only a few MiB.
 const manyValues, largeValueBytes = 16 << 10, 64 << 10
 
 type largeTurnsKey struct{}
 
-// WithLargeTurns makes a selection (select.go) wait for a place in the semaphore turns once it proves large. So a node's memory
-// does not depend on how many of them arrive at once.
+// WithLargeTurns makes a selection wait for a place in the given semaphore once it proves large. So a node's memory does not
+// depend on how many large selections arrive at once.
 func WithLargeTurns(ctx context.Context, turns chan struct{}) context.Context {
 	return context.WithValue(ctx, largeTurnsKey{}, turns)
 }

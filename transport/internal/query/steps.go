@@ -47,7 +47,7 @@ func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse
 	return nil
 }
 
-// whySteps is the row of why for an item that has steps.
+// whySteps returns one row for the query "why" if the item has stored steps, and otherwise none.
 func whySteps(b *state.Board, key string) (rows []*wirepb.WhyRow) {
 	b.Steps(key, "", func(*boardpb.JobStep) bool {
 		list := hint.New("{steps $key}", key)

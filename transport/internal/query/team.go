@@ -27,7 +27,8 @@ func inboxQuery(actor *boardpb.Actor, q *wirepb.InboxQuery) transcript.InboxQuer
 		Questions: q.Questions, Loop: q.Loop, ReadAhead: &q.ReadAhead, Job: q.Job, HeldBy: q.HeldBy, AfterHeld: q.AfterHeld}
 }
 
-// checkReadAhead bounds a list that every message of an inbox is looked up in.
+// checkReadAhead limits the list of messages that the caller has read out of order. Every message of an inbox is looked up in that
+// list, so a long list would be slow.
 func checkReadAhead(messages []uint64) *boardpb.Result {
 	if len(messages) <= state.MaxPresent {
 		return nil
@@ -52,13 +53,14 @@ func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery,
 	return nil
 }
 
-// WaitOf is how long a node may hold a read of an inbox or of news.
+// WaitOf is how many milliseconds a read of an inbox or of news may wait for something to arrive.
 func WaitOf(request *wirepb.ReadRequest) int64 {
 	return request.GetInbox().GetWaitMs() + request.GetNews().GetWaitMs()
 }
 
-// WorthAnswering tells whether a waiting read of an inbox or of news has something to say in a View, even a refusal. It runs for
-// every waiting agent at each change of the board, so it stops at the first find. The read had nothing to say at checkedRev.
+// WorthAnswering tells whether a waiting read of an inbox or of news would get anything from this View, be it only a refusal. It
+// runs for every waiting agent at each change of the board, so it stops at the first thing that it finds. checkedRev is the rev of
+// the previous check, which found nothing.
 func WorthAnswering(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest, checkedRev uint64) (worth bool) {
 	b, refused := BoardOf(view, request.Board, request.Incarnation)
 	if refused != nil || MayRead(view, actor, request) != nil || board.Has(b.Settings(), surfaceOf(request)) != nil {

@@ -69,8 +69,8 @@ func project(b *state.Board, actor *boardpb.Actor, q *wirepb.ProjectQuery, answe
 	return nil
 }
 
-// archivePlan lists the messages that the next command would archive. It makes that command's checks too, so that nobody writes
-// an archive file in vain.
+// archivePlan lists the messages that the caller's next ArchiveMessages command would archive. The caller writes them to a file
+// before it sends that command. So archivePlan makes the command's checks too, and nobody writes such a file in vain.
 func archivePlan(b *state.Board, actor *boardpb.Actor, q *wirepb.ArchiveQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	command := &boardpb.Command{Actor: actor, Op: &boardpb.Command_ArchiveMessages{}}
 	if refused := board.Permit(command); refused != nil {
@@ -105,8 +105,8 @@ func sayings(rows []transcript.Row) (all []view.Saying) {
 	return all
 }
 
-// delta returns the messages that the caller has not been shown yet. It never leaves a gap: where it would have to, it returns
-// no messages, and says why the caller must start over.
+// delta returns the messages that the caller has not been shown yet. It never skips one. If it cannot continue where the caller
+// stopped, it returns no messages, and says why the caller must start over.
 func delta(b *state.Board, actor *boardpb.Actor, q *wirepb.DeltaQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	d, refused := transcript.DeltaOf(b, transcript.DeltaQuery{Participant: state.Principal(actor), Desk: q.Desk, Thread: q.Thread, Before: q.Before, CatchUp: q.CatchUp})
 	if refused != nil {

@@ -15,8 +15,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// holdsUpNotices returns a warning if the trigger posts an item when a queue stalls, and a rule's limits could keep that item
-// from its worker. Otherwise it returns "".
+// holdsUpNotices returns a warning or "". Some triggers post an item, called a notice, when a queue stalls. The warning says that
+// t is such a trigger, and that the limits of the queue rule r could keep workers from claiming its notices.
 func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) string {
 	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
 	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {
@@ -29,7 +29,8 @@ func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) strin
 }
 
 func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
-	byRev := map[uint64]*wirepb.TriggerRow{} // a name may have been used again
+	// Triggers are told apart by the rev that added them, because a new trigger may have the name of a removed one.
+	byRev := map[uint64]*wirepb.TriggerRow{}
 	rules := b.RuleStates()
 	b.Triggers(func(t *boardpb.Trigger) bool {
 		s := schedule.StatusOf(b, t, time.Now().UnixMilli())
@@ -42,6 +43,7 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 		}
 		return true
 	})
+	// A firing is an event for which some triggers have yet to post their items. Such a trigger may have been removed since.
 	b.Firings(func(f *boardpb.Firing) bool {
 		for _, t := range f.Triggers {
 			if byRev[t.Rev] == nil {
@@ -56,11 +58,12 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 		return cmp.Or(cmp.Compare(x.Trigger.Name, y.Trigger.Name), cmp.Compare(x.Trigger.Rev, y.Trigger.Rev))
 	}) {
 		on, _ := state.ParsePattern(row.Trigger.On) // checked when it was added
+		// The caller sees a trigger if its credential covers some of the keys that the trigger watches, or some that it posts.
 		if items, _ := state.ParsePattern(row.Trigger.Post + "*"); b.Scope().Overlaps(on) || b.Scope().Overlaps(items) {
 			row.Trigger = proto.CloneOf(row.Trigger)
-			row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // that key may be beyond the scope
+			row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // the caller may not be allowed to see the key in FromKey
 			if s := row.Trigger.Schedule; s != nil && !b.Scope().Reaches(cmp.Or(row.Trigger.Progress.LastItem, row.Trigger.Post+"1")) {
-				s.Value = nil // it is the input of items beyond the scope
+				s.Value = nil // the schedule's value is the input of items that the caller may not read
 			}
 			out.Triggers = append(out.Triggers, row)
 		}

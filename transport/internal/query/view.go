@@ -22,7 +22,8 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine, Headers: true}
 	var about *scan
 	if q.About != "" {
-		if len(q.Subscribe) == 0 { // all readable keys, which a search would show too
+		// Without subscriptions, a view about some words covers all keys that the caller may read, as a search would.
+		if len(q.Subscribe) == 0 {
 			request.Subscribe, request.Everything = readablePatterns(b, actor), true
 		}
 		about = newScan(ctx, q.About)
@@ -71,7 +72,8 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 	})
 }
 
-// hideOnlyJob makes a view hide only what this job wrote, and so show what the other jobs of the same name wrote.
+// hideOnlyJob makes a view hide only what this job wrote. A view normally hides all that was written under the caller's name, and
+// the other jobs of the same worker share that name.
 func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
 	request.Viewer = ""
@@ -84,7 +86,8 @@ func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	}
 }
 
-// hidesCopies leaves out the input of a triggered item if the view has its cause too, or if that cause no longer stands.
+// hidesCopies returns a filter that hides the inputs of some triggered items. Such an input copies its cause, the record that set
+// the trigger off. It is hidden if the view shows the cause too, or if the cause was deleted, replaced or invalidated.
 func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 	var viewed []*records
 	for _, text := range patterns[:min(len(patterns), 2*view.MaxPatterns)] {
@@ -103,7 +106,9 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 		}
 		cause, _ := state.ParseRef(e.Cites[0])
 		i := slices.IndexFunc(viewed, func(in *records) bool { return in.hasKey(cause.Key) })
-		if i < 0 && b.Past() { // a view must not fail because the history of another key is gone
+		// The view is of an earlier rev, and the cause lies outside it. Do not read the cause's key: its history may not reach
+		// back that far, which would make the whole view fail.
+		if i < 0 && b.Past() {
 			return all.isInvalidated(record{entry: e})
 		}
 		if i >= 0 && viewed[i].isCopy(e) { // the view shows the cause itself

@@ -77,6 +77,8 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 	return nil
 }
 
+// listAsked lists the open questions: the ready items that are assigned to somebody, and that a job is waiting for. An item comes
+// once, even if several jobs wait for it.
 func (p *waitsPage) listAsked() {
 	p.board.Asked(p.query.After+"\x01", func(a *boardpb.Awaited) bool {
 		isOpen := p.board.Lease(a.Item).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
@@ -84,6 +86,7 @@ func (p *waitsPage) listAsked() {
 	})
 }
 
+// listLeft lists the unfinished items that the jobs of cancelled items have left behind.
 func (p *waitsPage) listLeft() *boardpb.Result {
 	parents, why := state.ParsePattern(p.query.Key)
 	if why != "" {
@@ -107,7 +110,8 @@ func (p *waitsPage) listLeft() *boardpb.Result {
 	return nil
 }
 
-// addLeftOf adds each unfinished item of a job once, although it may be a child and in several waits.
+// addLeftOf adds the unfinished items that the job of the item key has posted as children or waited for. It adds each once,
+// although an item may be a child and in several waits. The children are stored like a wait with the name "".
 func (p *waitsPage) addLeftOf(key string) (takesMore bool) {
 	b, names, after := p.board, []string{""}, ""
 	if item, resumes := strings.CutPrefix(p.query.After, key+" "); resumes {
@@ -132,7 +136,8 @@ func (p *waitsPage) addLeftOf(key string) (takesMore bool) {
 	return true
 }
 
-// cursorOf is the place of a row. Only the list of what is left has a row for each parent of an item.
+// cursorOf returns the position of a row, from which the next page goes on. In the list of what cancelled jobs have left, an item
+// has a row for each job that waited for it, so the position includes that job's key.
 func (p *waitsPage) cursorOf(a *boardpb.Awaited) string {
 	if p.query.List == wirepb.WaitsQuery_LIST_LEFT {
 		return a.Key + " " + a.Item
@@ -140,7 +145,7 @@ func (p *waitsPage) cursorOf(a *boardpb.Awaited) string {
 	return a.Item
 }
 
-// fits counts a row, or else ends the page before it.
+// fits tells whether a row fits on the page. If so, it counts the row, and otherwise it ends the page.
 func (p *waitsPage) fits(id string, row proto.Message) bool {
 	p.bytes += proto.Size(row)
 	hasAllRows := p.rows == int(min(cmp.Or(p.query.Limit, stepsPerPage), stepsPerPage))
@@ -156,7 +161,8 @@ func (p *waitsPage) fits(id string, row proto.Message) bool {
 // was when the wait ended, and otherwise as it is now.
 func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	b := p.board
-	if !b.Scope().Reaches(a.Item) { // a job never meets this, because its WaitFor would have been refused
+	// Skip an item that the caller may not read. That never happens to the waiting job itself, whose wait would have been refused.
+	if !b.Scope().Reaches(a.Item) {
 		return true
 	}
 	row := &wirepb.AwaitedRow{Key: a.Item, Assignee: a.Assignee, Child: b.Awaited(a.Key, "", a.Item) != nil}
@@ -166,6 +172,8 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	l := b.Lease(a.Item)
 	row.Question = l.GetQuestion()
 	switch {
+	// The statuses from MISSING on (missing, removed, wrong person) exist only in the wait's record, so they always come from
+	// there.
 	case asRecorded, a.Status >= boardpb.Awaited_STATUS_MISSING:
 		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)
 	case !l.GetPosted():

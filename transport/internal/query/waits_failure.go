@@ -14,12 +14,13 @@ import (
 
 // This file words the failure of a job's wait for other items: which result it lacks, why, and what to do about it.
 
-// presentJobWait returns the row of a wait. forJob says that the waiting job itself asks. Its advice is then a plain retry,
-// which is right if the job ends with this failure. Other readers get different advice once the job has gone on without the
-// result.
+// presentJobWait returns the row of a wait. forJob says that the reader is the waiting job itself. The failure's text then advises
+// a plain retry, which is right if the job ends with this failure. Other readers get different advice once the job has gone on
+// without the result.
 func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.JobWaitRow {
 	row := &wirepb.JobWaitRow{Wait: proto.CloneOf(w)}
-	if b.Scope() != nil { // they may lie beyond the reader's keys
+	// The reader may see only some keys, and these fields could reveal others.
+	if b.Scope() != nil {
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
 	if w.State == boardpb.JobWait_STATE_OVER {
@@ -30,8 +31,9 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 	return row
 }
 
-// failureOfWait is "" if a wait has all its results. The text becomes the reason of a parked item, which has a limit,
-// so it names only the first item that lacks one.
+// failureOfWait is "" if a wait has all its results. Otherwise it describes only the first item that lacks a result. The text must
+// be short, because it is stored as the reason if the waiting item is parked. hasGoneOn says that the job has continued after this
+// failure.
 func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 	if len(w.Circle) > 0 {
 		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
@@ -59,6 +61,7 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 func remedyAfterGoingOn(w *boardpb.JobWait, item *boardpb.Lease) string {
 	isUnfinished := item.GetPosted() && item.State != boardpb.LeaseState_LEASE_STATE_DONE
 	switch mayBeginAnew := leaseinfo.MayBeginAnew(w); {
+	// Mended means that an item whose result was lacking has since been retried, answered or done.
 	case mayBeginAnew && w.Mended:
 		return "retry " + w.Key + " to wait anew"
 	case mayBeginAnew && isUnfinished:

@@ -32,7 +32,7 @@ func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.W
 	return out
 }
 
-// retryWaits is nil if no failed item of a pattern waits.
+// retryWaits describes the failed items of a pattern that are waiting to be tried again. It is nil if there are none.
 func retryWaits(b *state.Board, pattern string) *wirepb.RetryWaits {
 	waits, unlisted := attemptreads.RetryWaitsOf(b, pattern)
 	if len(waits) == 0 && unlisted == 0 {

@@ -3,7 +3,7 @@ package rank
 // An Index knows which documents have each word. The zero value is empty. Many goroutines may search it while no
 // Writer changes it.
 type Index struct {
-	segments []*segment // each has the documents behind those of the one before it
+	segments []*segment // the pieces of the index; each has the next range of documents
 	lengths  []uint32   // of each document
 }
 
@@ -35,9 +35,9 @@ type Part uint8
 
 // The bits of a Part.
 const (
-	exact    Part = 1 << iota // it has a word of the query as it stands, not only with a version as in sqlite3
-	Last                      // as in Ranking.End
-	Searched                  // the search counts it
+	exact    Part = 1 << iota // the document has a word of the query itself, and not only with a version added, as sqlite3 is for sqlite
+	Last                      // the document ranks behind all others, whatever its score
+	Searched                  // the search includes the document
 )
 
 // A Selection says which part each document of an Index takes in a search. Unless it is empty, it must be set for each
@@ -52,6 +52,7 @@ func (s *Selection) Set(x *Index, id uint32, part Part) {
 	if int(id) >= len(s.parts) {
 		s.parts = append(s.parts, make([]Part, len(x.lengths)-len(s.parts))...)
 	}
+	// Searched is the highest bit, so the division gives 1 if it is set, and otherwise 0.
 	more := int(part/Searched) - int(s.parts[id]/Searched)
 	s.parts[id], s.documents, s.words = part, s.documents+more, s.words+more*int(x.lengths[id])
 }

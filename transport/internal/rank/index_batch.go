@@ -21,7 +21,7 @@ type batch struct {
 type tally struct {
 	count uint32 // in the current document
 	last  uint32 // the last document that had the word
-	size  uint32 // of its postings
+	size  uint32 // the bytes of the word's postings
 }
 
 func (b *batch) add(word []byte) {
@@ -59,7 +59,7 @@ func (b *batch) segmentBytes() int {
 	return b.words.text.Len() + perEntry*b.words.Len() + b.postingBytes
 }
 
-// invert returns the postings of one word after the other, and where those of each word end.
+// invert returns the postings of all words in one slice, word after word. ends says where the postings of each word end.
 func (b *batch) invert() (postings []byte, ends []uint32) {
 	postings, ends = make([]byte, b.postingBytes), make([]uint32, len(b.tallies))
 	start := uint32(0)
@@ -79,6 +79,7 @@ func (b *batch) invert() (postings []byte, ends []uint32) {
 }
 
 func (b *batch) writeTo(w *segmentWriter) {
+	// A segment is sorted by family, which is a hash that all words with one stem share, and then by word.
 	type place struct{ family, word uint32 }
 	order := make([]place, b.words.Len())
 	for n := range uint32(len(order)) {

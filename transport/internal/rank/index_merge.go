@@ -13,11 +13,12 @@ const (
 	segmentBytes     = 64 << 20
 	mergedAtOnce     = 32
 
-	// Segments are merged when they have this many times the size of their largest, so a posting is rewritten only a few times.
+	// Segments are merged once their total size is this many times that of the largest among them. So the data of a document is
+	// rewritten only a few times.
 	mergeGrowth = 4
 )
 
-// Removed stands in place of the new id of a document that goes.
+// Removed takes the place of a new id for a document that is to be removed.
 const Removed = ^uint32(0)
 
 func totalOf(segments []*segment) (size, documents, largest int) {
@@ -47,8 +48,8 @@ func (w *Writer) mergeNewest() error {
 	return nil
 }
 
-// Renumber gives each document a new id, or removes it. The others must keep their order and leave no gaps.
-// Words that only removed documents had go with them.
+// Renumber gives each document the new id in ids, or removes it if that is Removed. The new ids must keep the documents' order and
+// leave no gaps. A word that only removed documents had is removed too.
 func (w *Writer) Renumber(ids []uint32) error {
 	if err := w.Flush(); err != nil {
 		return err
@@ -123,7 +124,8 @@ func (w *Writer) merge(from, to int, ids []uint32) error {
 	return nil
 }
 
-// mergeEntries leaves any error in out.
+// mergeEntries writes the words of all inputs to out in order, and joins the postings (lists of documents) of equal words. It
+// stores any error in out.err.
 func (w *Writer) mergeEntries(inputs []*mergeInput, out *segmentWriter) {
 	hasEnded := func(in *mergeInput) bool {
 		if in.next() {
@@ -166,7 +168,8 @@ func (e *entry) compare(other *entry) int {
 	return bytes.Compare(e.word, other.word)
 }
 
-// appendPostings adds those of the current entry to a list that ends with the document last.
+// appendPostings appends the postings of the input's current word to a list, with the documents' new ids. last is the id of the
+// last document in that list.
 func (in *mergeInput) appendPostings(to []byte, last uint32) (_ []byte, newLast uint32) {
 	var old uint32
 	for gap, count := range postingsIn(in.postings) {

@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// A search reads the postings twice: first for the weights of the terms, and then for the scores. In between it caches up to
-// cachedBytes of what it has read from files, and reads the rest again.
+// The postings of a word list the documents that have it. A search reads them twice: first for the weights of the terms, and then
+// for the scores. In between it caches up to cachedBytes of what it has read from files, and reads the rest again.
 const cachedBytes, bytesPerList = 1 << 20, 48
 
-// A lookup finds the postings of a query's stems. Stem n has the terms 2n and 2n+1; see query.
+// A lookup finds the postings of a query's stems. Stem n has two terms: 2n for the words with that stem, and 2n+1 for those that
+// add a version, as sqlite3 does to sqlite.
 type lookup struct {
 	query    *query
-	families [][]uint32 // for each stem
+	families [][]uint32 // for each stem, the hashes under which a segment stores its words
 	reader   segmentReader
 	cached   map[stemIn][]list
 	room     int // the bytes that cached may still take
@@ -32,7 +33,8 @@ type list struct {
 
 func newLookup(q *query) *lookup {
 	l := &lookup{query: q, families: make([][]uint32, len(q.terms)), cached: map[stemIn][]list{}, room: cachedBytes}
-	for stem, term := range q.terms { // sqlite3 is its own stem, and lies with sqlite
+	// A stem may need two hashes. For example, sqlite3 is a stem of its own, but is stored under the hash of sqlite.
+	for stem, term := range q.terms {
 		l.families[term/2] = slices.Compact([]uint32{hashOf(stem), familyOf(stem)})
 	}
 	return l
@@ -145,7 +147,7 @@ type scoreSheet struct {
 	parts   []Part
 	lengths []uint32
 
-	places []uint16 // of each document among the notes, plus one
+	places []uint16 // for each document, its index in notes plus one; 0 if it has no note
 	notes  []note
 	found  []uint16 // the notes that have the current stem
 }
@@ -166,7 +168,7 @@ func (s *scoreSheet) count(l list) {
 		}
 		if s.places[id] == 0 {
 			s.notes = append(s.notes, note{})
-			s.notes[len(s.notes)-1].id = uint16(id) // a literal would be copied through the stack
+			s.notes[len(s.notes)-1].id = uint16(id) // set in place, because a struct literal would be copied through the stack
 			s.places[id] = uint16(len(s.notes))
 		}
 		place := s.places[id] - 1
@@ -194,10 +196,12 @@ func (s *scoreSheet) addScores(stem int) {
 	s.found = s.found[:0]
 }
 
-// moveTo empties the sheet. from is the id of the segment's first document.
+// moveTo offers the sheet's matches to best, and empties the sheet. from is the id of the segment's first document.
 func (s *scoreSheet) moveTo(best *topHits, from int) {
 	for i := range s.notes {
 		d := &s.notes[i]
+		// The third field is the hit's tier, of which a lower one ranks first. It gets the bit Last from the document's part, and
+		// the bit exact if the document does not have an exact word.
 		if hit := (Hit{from + int(d.id), d.score, uint64(s.parts[d.id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
 			best.add(hit)
 		}

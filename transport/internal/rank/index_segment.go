@@ -12,7 +12,7 @@ import (
 
 const (
 	pageBytes       = 4 << 10  // a page is longer only if it has a single word
-	memoryPageBytes = 256      // without a file, only the entries that a search passes cost time
+	memoryPageBytes = 256      // a page in memory is small, because its only cost is the entries that a search must step over
 	chunkBytes      = 64 << 10 // so many bytes of pages are written, or read in order, with one call
 
 	bytesPerSegment, bytesPerPage = 320, 12 // of memory
@@ -35,7 +35,7 @@ type segment struct {
 	data      []byte // in place of a file
 }
 
-// A page is some whole entries. Its checksum stays in memory, so no damage to a file can pass for an entry.
+// A page is a run of whole entries. Its checksum stays in memory, so damage to the file is always noticed.
 type page struct{ lastFamily, end, checksum uint32 }
 
 // An entry is stored as four bytes of family, and then the word and the postings, each behind its length.
@@ -75,7 +75,8 @@ func appendPosting(to []byte, gap, count uint32) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(to, uint64(gap<<countBits)), uint64(count))
 }
 
-// postingsIn yields each gap with its count. The compiler inlines it, which it would not do with a function for one posting.
+// postingsIn yields the gap and the count of each posting. It is an iterator because the compiler inlines that, and would not
+// inline a function that decodes one posting.
 func postingsIn(postings []byte) iter.Seq2[uint32, uint32] {
 	return func(yield func(gap, count uint32) bool) {
 		for at := 0; at < len(postings); {
@@ -156,7 +157,7 @@ func (w *segmentWriter) write() {
 	w.written, w.data = w.size, w.data[:0]
 }
 
-// finish closes the file after an error.
+// finish writes the rest of the segment, and returns it. After an error it closes the file instead.
 func (w *segmentWriter) finish() (*segment, error) {
 	w.endPage()
 	if w.write(); w.err != nil {
@@ -169,7 +170,7 @@ func (w *segmentWriter) finish() (*segment, error) {
 
 // A segmentReader goes through the entries of some pages.
 type segmentReader struct {
-	entry // holds until the next call of next
+	entry // valid until the next call of next
 	err   error
 
 	of       *segment
@@ -178,7 +179,7 @@ type segmentReader struct {
 	buffer   []byte
 }
 
-// seek turns to the pages that can have a family.
+// seek limits the reader to the pages of s that can have words of this family.
 func (r *segmentReader) seek(s *segment, family uint32) {
 	r.of, r.unread = s, nil
 	r.from = sort.Search(len(s.pages), func(i int) bool { return s.pages[i].lastFamily >= family })

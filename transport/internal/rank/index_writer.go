@@ -4,7 +4,7 @@ package rank
 type Storage struct {
 	// Create returns an empty file for about so many bytes. If it is nil, all segments stay in memory.
 	Create func(bytes int) (File, error)
-	// BatchBytes is the memory in which a Writer gathers documents. Its last document may go beyond it.
+	// BatchBytes is the memory in which a Writer gathers documents for one segment. The last document of a batch may exceed it.
 	BatchBytes int
 	// SmallBytes is the size up to which a segment is not worth a file.
 	SmallBytes int
@@ -19,7 +19,8 @@ type Writer struct {
 	batch    batch
 }
 
-// Writer returns a Writer. It tells pace of the bytes that it merges, and stops with an error if that returns false.
+// Writer returns a Writer for x. While that merges segments, it regularly calls pace with the number of bytes that it has merged.
+// It stops with an error if pace returns false.
 func (x *Index) Writer(storage Storage, pace func(bytes int) bool) *Writer {
 	w := &Writer{index: x, storage: storage, pace: pace}
 	w.splitter.each = func(word []byte, _ int) { w.batch.add(word) }
@@ -43,7 +44,7 @@ func (w *Writer) End() error {
 	return w.Flush()
 }
 
-// Flush makes a segment of the documents that are in none.
+// Flush makes a segment of the documents that were added since the last one was made.
 func (w *Writer) Flush() error {
 	if len(w.batch.ends) == 0 {
 		return nil

@@ -8,15 +8,16 @@ import (
 	"unicode/utf8"
 )
 
-// A Decoder turns JSON documents into text. It uses one buffer for all, which encoding/json could not.
+// A Decoder turns JSON documents into text. It reuses one buffer for all documents, which encoding/json cannot do.
 type Decoder struct {
 	buffer []byte
-	joined []byte   // see Value
+	joined []byte   // the buffer in which the method Value assembles its result
 	inner  *Decoder // for documents inside strings
 	depth  int      // how many decoders are around this one
 }
 
-// Text returns a document with its escapes decoded, and a string without its quotes. It holds until the next call.
+// Text returns a document with its escapes decoded. If the document is a string, Text also removes its quotes. The result is valid
+// until the next call.
 func (d *Decoder) Text(value []byte) []byte {
 	if value = bytes.TrimSpace(value); len(value) >= 2 && value[0] == '"' {
 		value = value[1 : len(value)-1]

@@ -10,7 +10,7 @@ import (
 type Names struct {
 	text  strings.Builder
 	ends  []int    // of each name in the text
-	slots []uint32 // a hash table of numbers plus one, at most half full
+	slots []uint32 // a hash table, at most half full; a slot has a name's number plus one, or 0 if it is empty
 	seed  maphash.Seed
 }
 

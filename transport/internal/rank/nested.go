@@ -9,14 +9,15 @@ import (
 
 const (
 	deepestNesting = 3       // of documents inside strings
-	shortestPart   = 4 << 10 // bytes of any part of a long file but the last
+	shortestPart   = 4 << 10 // a long file is loaded in parts, and all but the last have at least this many bytes
 )
 
-// constant: the source of a JSON file in a folder, or of a part of one.
+// constant: matches the field source of an entry that was loaded from a JSON file in a folder, or from a part of such a file.
 var jsonFileSource = lazyregexp.New(`(?i)/.*\.(\w*json\w*|ipynb|har):\d+$`)
 
-// Value is Text for a value whose strings may be JSON themselves, as a loaded file is, or what a tool has stored.
-// A part of a long file is no valid JSON, so only its source tells that its backslashes are escapes.
+// Value turns a JSON value into text, as Text does. It also decodes strings that are JSON themselves, such as a loaded file or
+// what a tool has stored. source says where the value came from. It is needed for a part of a long JSON file: that part is not
+// valid JSON, so only the file's name shows that its backslashes are escapes.
 func (d *Decoder) Value(value []byte, source string) []byte {
 	text := d.Text(value)
 	if len(text) == len(value) || bytes.IndexByte(text, '\\') < 0 {

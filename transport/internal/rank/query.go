@@ -14,10 +14,12 @@ const functionWords = " a about an and any are as at be been by can could did do
 	"s should so that the their there these they this those to was we were what when where which who why will with would you your "
 
 const (
-	longestStemmed = 40 // bytes; a longer word is no English
-	longestVersion = 4  // digits; more make an id
-	recentBits     = 12
-	firstRecent    = 256 // the first size of recent; a search of an index meets few words, and the full size took much of its time
+	longestStemmed = 40 // bytes; a longer word is not English
+	longestVersion = 4  // digits; a longer number is an id, not a version
+	recentBits     = 12 // at its full size, the cache query.recent has 1<<recentBits entries
+	// That cache starts with this size. A search of an index meets few words, and would spend much of its time allocating the full
+	// size.
+	firstRecent = 256
 )
 
 // A query holds the distinct stems of the words that are searched for. Each stem has two terms. The even one stands for the
@@ -28,7 +30,7 @@ type query struct {
 	starts map[uint16][]string // the prefixes that a word with one of the stems must have, by their sieveHash
 	sieve  *sieve
 	recent []recentWord
-	misses int // of recent
+	misses int // how often a word was not in recent
 }
 
 // A recentWord caches the term of a word, so that its next occurrence needs no stemming. A map would be slower, and would grow.

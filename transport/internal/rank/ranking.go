@@ -13,10 +13,12 @@ const (
 	lengthWeight = 0.75 // b
 )
 
-// versionedShare is how much sqlite3 counts in a search for sqlite.
+// versionedShare is how much a word with a version counts, such as sqlite3 in a search for sqlite. Each stem of a query has two
+// terms: an even one for the words without a version, and the odd one after it for those with a version.
 const versionedShare = 0.5
 
-// blockBytes is the size of the blocks that hold the matches, so that a million of them are never copied.
+// blockBytes is the size of the blocks that hold the matches. One growing slice would have to be copied, with perhaps a million
+// matches in it.
 const blockBytes = 64 << 10
 
 // A Ranking reads documents, and then tells the best. One goroutine may use it.
@@ -77,6 +79,7 @@ func (r *Ranking) keep(last bool) {
 	}
 	block := &r.blocks[len(r.blocks)-1]
 	put := func(n int) { *block = binary.AppendUvarint(*block, uint64(n)) }
+	// A document that has the words only with versions ranks behind those with an exact word.
 	tier := 0
 	if !slices.ContainsFunc(r.found, func(term int) bool { return !isVersioned(term) }) {
 		tier++
@@ -115,7 +118,9 @@ func (r *Ranking) weights() []float64 {
 	return weights
 }
 
-// score is what one term adds to a document. The conversion keeps a compiler from fusing operations for only one caller.
+// score is what one term adds to the score of a document. The conversion to float64 keeps the compiler from fusing the
+// multiplication with the addition. It might otherwise do so for only one caller, and a scan and an index would give different
+// scores.
 func score(weight, count, length, average float64) float64 {
 	return weight * count * (saturation + 1) / (count + float64(saturation*(1-lengthWeight+lengthWeight*length/average)))
 }
@@ -123,7 +128,7 @@ func score(weight, count, length, average float64) float64 {
 // topHits keeps the n best of some hits.
 type topHits struct {
 	n     int
-	order func(a, b int) int // of the ids of equal hits
+	order func(a, b int) int // compares the ids of hits that are otherwise equal
 	hits  []Hit
 	bar   *Hit // the worst of the best n at the last sort; a worse hit need not be added
 }

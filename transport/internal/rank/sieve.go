@@ -29,11 +29,14 @@ func sieveHash(word []byte) uint16 {
 func newSieve() *sieve {
 	s := new(sieve)
 	for first, class := range classes {
-		if class > upper { // only splitRun can tell what such a word is
+		// The classes above upper are the underscore and the bytes beyond ASCII. A word that begins with one always passes,
+		// because it must be split and normalized before it can be judged.
+		if class > upper {
 			s.texts[first] = 1
 		}
 	}
-	for n := len(classes); n < len(s.texts); n *= 2 { // whatever the second byte
+	// The low byte of an index into texts is the word's first byte. Repeat the entries above for every second byte.
+	for n := len(classes); n < len(s.texts); n *= 2 {
 		copy(s.texts[n:], s.texts[:n])
 	}
 	return s

@@ -15,7 +15,8 @@ func (r *Ranking) Snippet(text []byte, size int) (snippet string, cut bool) {
 	from, to := 0, len(text)
 	if len(text) > size {
 		first, last := r.densest(text, size*2/3)
-		from = max(0, min(first-(size-(last-first))/3, len(text)-size)) // what follows a word says more than what precedes it
+		// Two thirds of the spare room go behind the matches, because what follows a word says more than what precedes it.
+		from = max(0, min(first-(size-(last-first))/3, len(text)-size))
 		to = from + size
 	}
 	if from > 0 {
@@ -40,7 +41,8 @@ func (r *Ranking) Snippet(text []byte, size int) (snippet string, cut bool) {
 	return snippet, to-from < len(text)
 }
 
-// densest returns the first and the last match of the best span. Each term counts once in it.
+// densest finds the stretch of at most span bytes in which the query's terms weigh most. Each term counts only once there. It
+// returns the offsets of the first and the last match in that stretch.
 func (r *Ranking) densest(text []byte, span int) (first, last int) {
 	type match struct{ at, term int }
 	var window []match

@@ -32,14 +32,17 @@ func isAccent(r rune) bool {
 	return r == softHyphen || mayBeLeftOut && unicode.Is(unicode.Mn, r)
 }
 
-// splitUnicode splits a run of bytes that has no separator of ASCII. Normalizing may shift places within the run.
+// splitUnicode emits the words of a run of bytes that has no ASCII separator. start is the run's offset in the text. Normalizing
+// can change the run's length, so the offsets of its words may be inexact.
 func (s *splitter) splitUnicode(run []byte, start int) {
 	last := start + len(run) - 1
 	if norm.NFKC.QuickSpan(run) < len(run) {
 		s.normal = norm.NFKC.Append(s.normal[:0], run...)
 		run = s.normal
 	}
-	wordAt, previous := start, -1 // previous is where the character before begins, if it can make a pair
+	// In a script without spaces, two neighbouring characters count as a word. previous is the offset of the preceding character
+	// if that is of such a script, and otherwise -1.
+	wordAt, previous := start, -1
 	for i := 0; i < len(run); {
 		r, size := utf8.DecodeRune(run[i:])
 		at, end := min(start+i, last), i+size

@@ -17,11 +17,14 @@ func (r *Ranking) termsIn(text []byte) (terms []int) {
 	return terms
 }
 
-// Finds tells whether a text has one of the words. It does not count as a document.
+// Finds tells whether a text has one of the query's words. It does not add the text to the ranking.
 func (r *Ranking) Finds(text []byte) bool { return len(r.termsIn(text)) > 0 }
 
-// Unmatched lists the words of the query, as they were typed, of which no document has any part.
+// Unmatched lists the words of the query that no document matches, as they were typed. A word with several parts, such as an
+// identifier, is listed only if none of its parts matches.
 func (r *Ranking) Unmatched() (words []string) {
+	// term^1 is the other term of the same stem: one stands for the plain word, and one for the word with a version, such as
+	// sqlite3.
 	occurs := func(term int) bool { return r.documentsOf[term]+r.documentsOf[term^1] > 0 }
 	for word := range strings.FieldsSeq(r.query.text) {
 		word = strings.TrimFunc(word, unicode.IsPunct)

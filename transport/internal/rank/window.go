@@ -2,7 +2,7 @@ package rank
 
 import "encoding/binary"
 
-// A branch for each byte would be mispredicted twice a word, which took most of a search's time. So the splitter
+// A loop that branches on each byte is mispredicted twice in each word, which would take most of a search's time. So the splitter
 // classifies a window of bytes at once, eight in each integer, and then finds the words in bit masks.
 
 const windowBytes = 64
@@ -20,10 +20,11 @@ func between(v, low, high uint64) uint64 {
 // gather packs the high bits of eight bytes into one byte.
 func gather(v uint64) uint64 { return (v & highBits) * 0x0002040810204081 >> 56 }
 
-// A window has one byte more, so that each word in it has a second byte to look at.
+// A window is a piece of a text. It has one byte more than windowBytes, so that the first two bytes of any word that starts in it
+// can be read.
 type window [windowBytes + 1]byte
 
-// windowAt returns the start of a text, and how many bytes of that count.
+// windowAt returns the first window of a text, and how many of its bytes are to be classified. It pads a short text with zeros.
 func (s *splitter) windowAt(text []byte) (w *window, size int) {
 	if len(text) > windowBytes {
 		return (*window)(text), windowBytes
@@ -32,8 +33,8 @@ func (s *splitter) windowAt(text []byte) (w *window, size int) {
 	return &s.padded, copy(s.padded[:], text)
 }
 
-// classify has one bit for each byte: whether it belongs to a word, and whether it is then anything but a small
-// letter or a digit.
+// classify returns two masks with one bit for each byte. inWord has the bytes that belong to a word. special has those among them
+// that are neither a small letter nor a digit.
 func (w *window) classify(size int) (inWord, special uint64) {
 	for i := (size - 1) &^ 7; i >= 0; i -= 8 {
 		v := binary.LittleEndian.Uint64(w[i&56:])

@@ -10,7 +10,7 @@ const smallBit = 'a' - 'A'
 
 // The classes of bytes. Zero separates words.
 const (
-	lower = 1 << iota // or a digit
+	lower = 1 << iota // a small letter or a digit
 	upper
 	underscore
 	wide // a part of a character beyond ASCII
@@ -33,8 +33,8 @@ var classes = func() (all [256]uint8) {
 	return all
 }()
 
-// A splitter finds the words of texts, in lower case and without accents. An identifier gives its parts, and then all
-// of them as one word. Scripts without spaces give each character, and each pair.
+// A splitter finds the words of texts, in lower case and without accents. For an identifier such as parseHeader, it emits each
+// part, and then all parts as one word. For a script without spaces, it emits each character and each pair of neighbours.
 type splitter struct {
 	wanted  *sieve                    // nil: all words
 	each    func(word []byte, at int) // at is where the word begins in the text; it must not keep the word
@@ -71,13 +71,14 @@ func (s *splitter) split(text []byte) {
 		}
 		starts := inWord &^ (inWord << 1)
 		s.length += bits.OnesCount64(starts)
+		// look has at least one bit in each word that must be examined. Each pass takes the first such word, and clears its bits.
 		for look := s.wanted.sift(w, starts) | special&inWord&^starts; look != 0; {
 			start := bits.Len64(starts&(look^(look-1))) - 1
 			word := inWord &^ (inWord + 1<<start) // the carry runs through the word's bits
 			if look &^= word; special&word == 0 {
 				s.each(text[at+start:at+bits.Len64(word)], at+start)
 			} else {
-				s.length-- // it counts its parts
+				s.length-- // the word was counted above, and splitRun counts its parts instead
 				s.splitRun(text, at+start)
 			}
 		}
@@ -85,14 +86,14 @@ func (s *splitter) split(text []byte) {
 	}
 }
 
-// splitRun gives the words from one place up to the next separator of ASCII, and returns the place of that.
+// splitRun emits the words from start up to the next ASCII separator, and returns the offset of that separator.
 func (s *splitter) splitRun(text []byte, start int) (end int) {
 	first, rest := classes[text[start]], uint8(lower)
 	for end = start + 1; end < len(text) && classes[text[end]] != 0; end++ {
 		rest |= classes[text[end]]
 	}
 	switch run := text[start:end]; {
-	case first <= upper && rest == lower:
+	case first <= upper && rest == lower: // a plain word, which may begin with a capital
 		s.folded = append(append(s.folded[:0], run[0]|smallBit), run[1:]...)
 		s.length++
 		s.emit(s.folded, start)
@@ -107,7 +108,7 @@ func (s *splitter) splitRun(text []byte, start int) (end int) {
 	return end
 }
 
-// endIdentifier gives the words of the letters that were gathered.
+// endIdentifier emits the words of the identifier in s.letters, and empties s.letters.
 func (s *splitter) endIdentifier(at int) {
 	if len(s.letters) == 0 {
 		return

@@ -15,7 +15,7 @@ import (
 	"raftboard/internal/format/units"
 )
 
-// A board that takes less than this fraction of a budget is not why the budget refuses.
+// A refusal points to the largest board only if that board takes at least 1/notableShare of the budget.
 const notableShare = 20
 
 // ByBudget tells whether the memory or the disk budget has refused a command, or a part of it.
@@ -30,10 +30,11 @@ func isByBudget(r *boardpb.Result) bool {
 	return r.Field == boardpb.FieldMemoryBudget || r.Field == boardpb.FieldDiskBudget
 }
 
-// WithLargestBoard returns a copy of a result that ByBudget recognises, which says where to make room. asked is the board of the
-// command. The state machine leaves this to the answering node, so that logs and remembered answers stay as they were.
+// WithLargestBoard takes a result that a budget has refused, and returns a copy that says where to make room. asked is the board
+// of the command. The answering node adds this advice, and not the state machine, so that old logs and remembered answers keep
+// their results.
 func WithLargestBoard(r *boardpb.Result, view *state.View, actor *boardpb.Actor, asked string) *boardpb.Result {
-	r = proto.CloneOf(r) // several calls may have waited for it
+	r = proto.CloneOf(r) // several waiting calls may share this result
 	advice := roomAdvice{view: view, actor: actor, asked: asked}
 	advice.addTo(r)
 	return r

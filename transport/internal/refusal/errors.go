@@ -23,8 +23,8 @@ import (
 const errorDomain = "raftboard"
 
 // StatusOf turns a refusal into the error of a unary call. The status has the gRPC code from package errcode, exactly one
-// ErrorInfo, the standard details that apply, and last the Result itself, so that a unary call tells as much as a session. It
-// returns nil for nil, and for a Result that is no refusal.
+// ErrorInfo, the standard details that apply, and last the Result itself. So a unary caller learns as much as one on a session
+// stream, which gets the Result directly. StatusOf returns nil for nil, and for a Result that is no refusal.
 func StatusOf(r *boardpb.Result, leader *wirepb.Leader) error {
 	if r.GetCode() == boardpb.Code_CODE_UNSPECIFIED {
 		return nil
@@ -125,7 +125,7 @@ func metadataOf(r *boardpb.Result, leader *wirepb.Leader) map[string]string {
 	return m
 }
 
-// New makes a refusal decided before the log.
+// New makes a refusal that a node decides by itself, before the call reaches the Raft log.
 func New(code boardpb.Code, message, hint string) *boardpb.Result {
 	return &boardpb.Result{Code: code, Message: message, Hint: hint}
 }
@@ -137,7 +137,7 @@ func BadField(field, message, hint string) *boardpb.Result {
 	return r
 }
 
-// NoBoard makes a not_found for a whole board. what says what is the matter with it.
+// NoBoard makes a not_found for a whole board. The argument what completes the message, as in "does not exist".
 func NoBoard(name, what, hint string) *boardpb.Result {
 	name = strings.ToValidUTF8(Clip(name, 64), "")
 	r := New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q %s", name, what), hint)
@@ -157,8 +157,8 @@ func NotDone(message, hint string) *boardpb.Result {
 	return r
 }
 
-// Unknown answers a command that may or may not take effect: to be repeated only under
-// the same identity.
+// Unknown answers a command that may or may not take effect. It may be repeated only in a way that lets the board recognize the
+// repeat, as the hint says.
 func Unknown(message string) *boardpb.Result {
 	r := New(boardpb.Code_CODE_UNAVAILABLE, message,
 		"repeat it with the same loop and seq, or the same idempotency key: it takes effect once")

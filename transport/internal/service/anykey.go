@@ -26,12 +26,13 @@ import (
 // declareWithin bounds a change of the namespaces, for which a large board rebuilds its indexes.
 const declareWithin = time.Minute
 
-// Service.declaring is a read-write lock whose callers can give up. A command takes one unit of it to look at the schema, and
-// wholeSchema to add to it. So no command relies on a namespace that is about to be taken back.
+// Service.declaring is a semaphore that serves as a read-write lock, because a caller must be able to stop waiting for it. A
+// command takes one unit to read the board's schema, and wholeSchema units to add a namespace. A new namespace is removed again if
+// its command is refused, and the lock keeps other commands from relying on it meanwhile.
 const wholeSchema = 1 << 30
 
-// MayDeclare tells whether a command must go through Apply, because it may name a namespace that nobody
-// has written to. It never waits.
+// MayDeclare tells whether a command may use a namespace that is not declared yet. Such a command must go through Service.Apply,
+// which declares it. MayDeclare never waits, and returns true while another command is declaring.
 func (s *Service) MayDeclare(n *node.Node, c *boardpb.Command) bool {
 	if s.AnyKey == nil {
 		return false
@@ -49,8 +50,8 @@ func deletesUnwritten(b *state.Board, c *boardpb.Command) bool {
 	return b != nil && anykey.PatternFor(b.Schema(), c.GetDelete().GetKey()) != ""
 }
 
-// proposeAnyKey declares namespaces before the command, and not after its refusal, because the board would
-// remember that refusal under the command's identity.
+// proposeAnyKey declares the missing namespaces, and then proposes the command. It cannot try the command first, because the board
+// would remember the refusal, and give it again to a repeat of the same command.
 func (s *Service) proposeAnyKey(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
 	n := s.member.Node.Load()
 	if n == nil {
@@ -71,6 +72,7 @@ func (s *Service) proposeAnyKey(ctx context.Context, c *boardpb.Command) (*board
 		}
 	}
 	r, leader := s.Propose(ctx, c)
+	// A delete declares no namespace. To its caller, the key simply does not exist.
 	if r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && deletesUnwritten(b, c) {
 		r = proto.CloneOf(r)
 		r.Code, r.Message, r.Hint, r.HintWording = boardpb.Code_CODE_NOT_FOUND, "", "", nil
@@ -101,14 +103,15 @@ func (s *Service) declareAndPropose(ctx context.Context, n *node.Node, c *boardp
 			return tooManyNamespaces(b, added), nil
 		}
 		declared := s.addNamespaces(ctx, b, added, b.Head().SettingsVersion)
-		if declared.Outcome == boardpb.Outcome_OUTCOME_CONFLICT { // an operator was faster
+		if declared.Outcome == boardpb.Outcome_OUTCOME_CONFLICT { // an operator has changed the settings meanwhile
 			continue
 		}
 		if declared.Outcome != boardpb.Outcome_OUTCOME_OK {
 			return refusal.NotDone(fmt.Sprintf("the namespace %s could not be declared: %s", added[0].Pattern, declared.Message), declared.Hint), nil
 		}
 		r, leader := s.Propose(ctx, c)
-		// If an operator has changed the settings since, they may count on all that was added, and so it stays.
+		// Take back the namespaces that the command's result does not call for, by setting the old settings plus kept. That fails
+		// if an operator has changed the settings since. All added namespaces then stay, because the operator may count on them.
 		if kept := missing.Kept(r); len(kept) < len(added) && s.addNamespaces(ctx, b, kept, declared.Version).Outcome == boardpb.Outcome_OUTCOME_OK {
 			added = kept
 		}

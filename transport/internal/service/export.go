@@ -59,6 +59,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused != nil {
 		return refused
 	}
+	// The last argument checks before each message that the caller's credential is still valid.
 	return s.export(b, backup, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
 }
 

@@ -10,18 +10,19 @@ import (
 	"raftboard/node"
 )
 
-// An export holds a View, which keeps every record in memory that is replaced meanwhile. It may always do so for
-// exportPinned. A large board or a slow link needs longer, and gets that while the reader reads and the cluster writes little.
+// An export holds a View, which keeps in memory every record that is replaced meanwhile. Any export may take exportPinned. A large
+// board or a slow link needs longer. The export may then go on for as long as its reader keeps reading and the cluster writes
+// little.
 const (
 	exportPinned = 5 * time.Minute
-	writtenShare = 8 // of the memory budget, one part in so many
+	writtenShare = 8 // "little" is up to 1/8 of the memory budget
 )
 
 // exportPace decides whether an export may go on.
 type exportPace struct {
 	node         *node.Node
 	began, moved time.Time
-	logged       uint64 // at the beginning
+	logged       uint64 // the bytes that the node had written to its log when the export began
 }
 
 func newExportPace(n *node.Node) *exportPace {
@@ -43,7 +44,8 @@ func (p *exportPace) next() error {
 	return nil
 }
 
-// pacedPipe is the pipe of a converted snapshot. It closes itself under a write that its reader does not take.
+// pacedPipe carries a snapshot that is being converted for an older client, at the same pace as an export. If a write blocks for
+// exportPinned because the client does not read, the pipe is closed.
 type pacedPipe struct {
 	pipe *io.PipeWriter
 	pace *exportPace

@@ -30,7 +30,9 @@ func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Resul
 	if r.File == nil {
 		r.File = &boardpb.FileAnswer{}
 	}
-	if r.File.Status == nil && !r.File.Notice && r.File.Member == "" { // a notice and a member's instructions bring their own status, or need none
+	// The status lists the changes by other sessions. Two kinds of answers bring their own status or need none: a notice of such
+	// changes, and the instructions for an agent that registers as a member.
+	if r.File.Status == nil && !r.File.Notice && r.File.Member == "" {
 		r.File.Status = s.fileStatus(ctx, c)
 	}
 	r.File.Text = view.File(c.Board, r)

@@ -13,11 +13,13 @@ import (
 
 // Bells report changes of a board, except for keepalives and ticks. Package watch implements them.
 type Bells interface {
-	// Listen returns a function whose channel is closed at the board's next move, and one that ends the listening.
+	// Listen starts listening to a board. moved returns a channel that is closed at the board's next change. leave ends the
+	// listening.
 	Listen(board string, now *state.View) (moved func() <-chan struct{}, leave func())
 }
 
-// Held tells whether a call may wait at the node. Such calls take no place among those in flight.
+// Held tells whether a call may wait at the node for something to happen. Such calls do not count against the limit on calls in
+// flight.
 func Held(request *wirepb.SessionRequest) bool {
 	return WaitOf(request.GetApply().GetCommand()) > 0 || query.WaitOf(request.GetRead()) > 0
 }

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// hookTime is how long a hook has.
+	// hookTime is how long one call of a hook may take. A hook is an operator's code that checks writes or observes reads.
 	hookTime = time.Second
 	// hookRepeats is how often a write of a file is shown to a hook again because the file changed.
 	hookRepeats = 3
@@ -58,6 +58,7 @@ func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*board
 		}
 		c = proto.CloneOf(c) // the node may still hold the command of the last try
 		c.Hooked = s.askHook(ctx, c, b)
+		// Last tells the state machine that no further try will follow.
 		c.Hooked.Last = n == hookRepeats
 		r, leader := s.Propose(ctx, c)
 		fileChanged := r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field == board.FieldHook
@@ -94,7 +95,8 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	if c.GetTxn() != nil && board.WritesByFileID(c) {
 		return &boardpb.Hooked{Rejected: "the rules of this node see the paths of files: in a txn name a file by its path, not by its id"}
 	}
-	// A rule about a path must bind a write by id too. The hook sees the path, and is asked again if the file moves.
+	// A hook's rule about a path must also apply to a write that gives the file's id instead. So the hook is shown the path, and
+	// is asked again if the file has moved by the time of the write.
 	number := board.WrittenFileID(c)
 	h, op := &boardpb.Hooked{Edits: number > 0}, operationField(c)
 	if number > 0 && b != nil {
@@ -160,7 +162,8 @@ func textsOf(all []Text, at string, m protoreflect.Message) []Text {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		d := fields.Get(i)
-		if !m.Has(d) || m.Descriptor().Name() == "Attachment" && d.Name() != "name" { // a rule against secrets would take the hash for one
+		// Of an attachment, the hook sees only the name. A rule against secrets would mistake the attachment's hash for a secret.
+		if !m.Has(d) || m.Descriptor().Name() == "Attachment" && d.Name() != "name" {
 			continue
 		}
 		path := at + string(d.Name())

@@ -12,8 +12,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Hooks get each step of a work batch as the command that it would be alone. A rule about completions therefore
-// holds for batches too, also if its author has never heard of them.
+// A work batch is one command that carries several others, its steps. A hook gets each step as if it were a command of its own. So
+// a hook's rule about completions holds for batches too, even if its author has never heard of them.
 
 // batchHookTime is the time after which a hook is asked about no further step.
 const batchHookTime = 2 * time.Second
@@ -22,6 +22,7 @@ const batchHookTime = 2 * time.Second
 func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *boardpb.Hooked {
 	var said []*boardpb.Command
 	for _, step := range c.GetWorkBatch().Steps {
+		// The hook is asked only about the valid steps that store or delete an agent's text, which is what Says tests.
 		if one := board.StepAlone(c, step); board.Says(one) && board.CheckStep(one) == nil {
 			said = append(said, one)
 		}
@@ -40,7 +41,7 @@ func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *bo
 	return &boardpb.Hooked{}
 }
 
-// readSteps is ReadResult for each step of a work batch.
+// readSteps records what the result of each step of a work batch shows to the caller, and tells the AfterRead hook of it.
 func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
 	steps := c.GetWorkBatch().Steps[:min(len(c.GetWorkBatch().Steps), len(r.Results))]
 	var told []*Exchange
@@ -98,7 +99,7 @@ func (s *Service) eachInTime(n int, ask func(i int) bool) (left int) {
 	}
 	askers.Wait()
 	if p := panicked.Load(); p != nil {
-		panic(*p) // in the goroutine of the call, which recovers and answers
+		panic(*p) // panic again in the call's own goroutine, which recovers and answers the caller
 	}
 	return max(0, n-int(next.Load()))
 }

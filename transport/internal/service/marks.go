@@ -12,7 +12,8 @@ import (
 	"raftboard/transport/internal/query"
 )
 
-// marksWait is how long a grant waits for this node to apply it. Its lease is running meanwhile.
+// marksWait is how long an answer waits for this node to apply its command, so that the node can add the warnings (marks). The
+// wait is short, because the lease of a granted claim is already running.
 const marksWait = 2 * time.Second
 
 // withMarks adds a mark to each value of a result that was invalidated, or rests on a record that was. The state machine leaves
@@ -28,7 +29,7 @@ func (s *Service) withMarks(ctx context.Context, c *boardpb.Command, r *boardpb.
 			b = view.Board(c.Board).For(c.Actor)
 		}
 	}
-	r = proto.CloneOf(r) // several held calls may share it
+	r = proto.CloneOf(r) // several waiting calls may share this result
 	query.AddMarks(b, r)
 	return r
 }

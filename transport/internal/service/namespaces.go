@@ -8,9 +8,11 @@ import (
 	"raftboard/fsm/state"
 )
 
-// dropOverlappedDefaults removes a default namespace for nested keys from a command's settings, if one of the caller's own
-// overlaps it. Older programs read the settings, add a namespace such as claims/run1/*, and would be refused for the overlap.
-// The board still refuses settings that leave existing keys without a namespace. This changes the command before it enters the
+// dropOverlappedDefaults edits a command that sets a board's settings. Since feature level 3, a new board has default namespaces
+// for nested keys. Older programs read the settings, add a namespace such as claims/run1/*, and would be refused because it
+// overlaps such a default. So this function removes each of those defaults that one of the caller's own namespaces overlaps.
+//
+// The board still refuses settings that leave existing keys without a namespace. The edit happens before the command enters the
 // log, so it needs no feature level.
 func dropOverlappedDefaults(c *boardpb.Command) {
 	settings := cmp.Or(c.GetBoardSet().GetSettings(), c.GetBoardCreate().GetSettings())

@@ -18,8 +18,9 @@ import (
 // Without it, a caller gets backups in the form of level 1.
 const LevelHeader = query.LevelHeader
 
-// BackupLevel is the feature level that the caller knows, and whether the View may hold fields beyond it.
-// The caller would drop those from a board file, which then would not match its digest.
+// BackupLevel returns the highest feature level that the caller knows. older says that the cluster's level is higher, so the View
+// may hold fields that the caller does not know. The caller would drop those fields when it writes the backup file, which then
+// would not match its digest (checksum).
 func BackupLevel(ctx context.Context, view *state.View) (level uint32, older bool) {
 	level = query.CallerLevel(ctx)
 	return level, level < view.Cluster().Level
@@ -43,8 +44,8 @@ func backupFor(ctx context.Context, view *state.View, b *state.Board) (state.Bac
 	return backup, nil
 }
 
-// matchBackupDigest makes describe show the digest of the caller's own export, because scripts compare the
-// two. That can take a walk over the board, so it is only for those who can export.
+// matchBackupDigest puts into the answer to a describe query the digest that an export by this caller would have, because scripts
+// compare the two. For an older caller, that can take a walk over the board, so it is done only for callers who may export.
 func matchBackupDigest(ctx context.Context, view *state.View, actor *boardpb.Actor, answer *wirepb.DescribeAnswer) {
 	if answer.GetDigest() == nil || !state.ReadsEverything(actor) {
 		return

@@ -44,6 +44,8 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	if refused != nil {
 		return s.FailedRead(refused)
 	}
+	// Some reads wait further, in this order: for a change of many items to end, for a phase to be completed, or for a message or
+	// news.
 	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, settledFor(ctx, n, request, view)))
 	var answer *wirepb.ReadResponse
 	if query.Ranks(request) {
@@ -59,7 +61,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	return answer
 }
 
-// ReadView answers a query from a View, and notes what it shows.
+// ReadView answers a query from a View, and records which versions the caller was shown.
 func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
 	if request.GetBoards() != nil {
@@ -89,6 +91,7 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 		} else {
 			refused = query.Answer(ctx, b, actor, request, answer)
 		}
+		// A read of the past has needed history that the board no longer keeps. Its answer is replaced by a refusal that says so.
 		if b.Lack() > 0 {
 			refused, answer.Answer = board.Reached(b), nil
 		}
@@ -105,12 +108,16 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 // View returns a View with the consistency asked for. It waits for a leader and a majority for at most limits.UnavailableAfter.
 func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
 	began := time.Now()
-	want.Within = limits.UnavailableAfter                // no context of its own: a read that passes at once needs no timer
-	if want.Kind != node.Linearizable && want.Rev == 0 { // what the node had before its restart would look deleted
+	// The time limit goes into want and not into a new context, so that a read which need not wait starts no timer.
+	want.Within = limits.UnavailableAfter
+	// This read would take the node's state as it is. It is refused while the node replays its log after a restart, because
+	// records that the node has not applied again would look deleted.
+	if want.Kind != node.Linearizable && want.Rev == 0 {
 		if err := n.Replaying(); err != nil {
 			return nil, refusal.ResultOf(err)
 		}
 	}
+	// A caller in this process may have set a shorter wait for a leader. That applies only while the node knows of an outage.
 	if wait := inprocess.LeaderWait(ctx, want.Within); wait < want.Within && n.Outage() != nil {
 		want.Within = wait
 	}
@@ -154,6 +161,7 @@ func (s *Service) awaitPhase(ctx context.Context, n *node.Node, actor *boardpb.A
 		if b == nil || request.Incarnation != "" && b.Incarnation() != request.Incarnation {
 			return view
 		}
+		// Foreign means that the phase is not completed and belongs to another agent. Only such a phase is waited for.
 		if row, refused := phase.Read(b, actor, q.Phase.Phase); refused != nil || !row.Foreign || b.Ended() {
 			return view
 		}

@@ -54,7 +54,7 @@ type shown struct {
 	version uint64
 	author  string
 	detect  bool // the reader did not get the data, but asked whether a write to this phase would conflict
-	copies  bool // it may be the input of a triggered item, which shows its cause too
+	copies  bool // it may be an input into which a trigger has copied another record, which is then shown too
 }
 
 // take adds receipts for what was sent to a reader.
@@ -122,8 +122,8 @@ func (s *Service) FlushReceipts(ctx context.Context) {
 	r.send(ctx, all, s.proposeReceipts)
 }
 
-// flushForLoop is FlushReceipts for one board, if a loop (a client's session) has pending receipts there. The loop's next wait
-// for changes then does not report what it has just read.
+// flushForLoop is FlushReceipts for one board, if a loop (a client's session) has pending receipts there. The board then knows
+// what the loop has just read, and does not report that as new when the loop next waits for changes.
 func (r *receipts) flushForLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
 	own := map[boardID]*reads{}
 	r.mu.Lock()
@@ -147,6 +147,7 @@ func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose fun
 			Op: &boardpb.Command_Receipts{Receipts: &boardpb.Receipts{Receipts: p.rows, Dropped: p.dropped}}})
 		switch {
 		case result.Outcome == boardpb.Outcome_OUTCOME_OK:
+		// The board is gone, replaced or closed, so there is nowhere to report the loss.
 		case result.Code == boardpb.Code_CODE_NOT_FOUND, result.Code == boardpb.Code_CODE_RESET,
 			result.Code == boardpb.Code_CODE_STOPPING:
 		default:
@@ -254,7 +255,7 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 		}
 	case *wirepb.ReadResponse_Inbox:
 		if request.GetInbox().GetQuestions() {
-			break // every dashboard polls these for its count, whether or not it shows them
+			break // no receipts: every dashboard polls the questions to count them, whether or not it shows them
 		}
 		for _, row := range a.Inbox.Rows {
 			all = append(all, showingMessages(row.Message)...)
@@ -290,8 +291,8 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 	s.wasRead(b, actor, loop, all...)
 }
 
-// ReadResult notes what the answer to a command shows: the value that is in the way of a
-// write, the item that was claimed, and what earlier holders of it left behind.
+// ReadResult records what the answer to a command shows: the existing value that made a write fail, the input of a claimed item,
+// and what earlier holders of that item left behind.
 func (s *Service) ReadResult(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
 	if c.GetWorkBatch() != nil {
 		s.readSteps(ctx, c, r)
@@ -309,7 +310,7 @@ func (s *Service) ReadResult(ctx context.Context, c *boardpb.Command, r *boardpb
 
 func showingResult(r *boardpb.Result, all []shown) []shown {
 	if _, file := state.FileOf(r.Key); file {
-		return all // what was viewed is in the log already
+		return all // viewing a file is a command, so the log has that read already
 	}
 	if id, phase := state.PhaseOf(r.Key); phase {
 		return append(all, showingPhase(id, &boardpb.PhaseData{Version: r.Version, Author: r.Author, Data: r.Value})...)
@@ -326,7 +327,7 @@ func showingResult(r *boardpb.Result, all []shown) []shown {
 	return all
 }
 
-// ReadMessage notes what a message of a watch shows, which is nothing without values.
+// ReadMessage records which values a message of a watch shows. A message without values needs no receipt.
 func (s *Service) ReadMessage(ctx context.Context, n *node.Node, name string, actor *boardpb.Actor, m *wirepb.WatchResponse) {
 	if s.Hooks.AfterRead != nil && (m.GetEntry() != nil || m.GetEvents() != nil) {
 		s.tellHook(ctx, &Exchange{Board: name, Actor: actor, Operation: "watch", Message: m})

@@ -12,5 +12,7 @@ func Replicating(n *node.Node) bool {
 		return false
 	}
 	bytes, waited := n.Replicating()
+	// bytes is the size of the entries that wait for a majority. The link explains the delay if they are at least two seconds'
+	// worth at the lowest accepted rate, and have not waited longer than that rate allows.
 	return bytes >= 2*transfer.LeastRate && waited < transfer.Longest(bytes)
 }

@@ -25,15 +25,16 @@ const hookOverlap = 1024
 // HasReport tells whether a command must go through screenReports.
 func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.GetReport() != nil }
 
-// applyReportApart is for a command that its report makes too large. It sends the report after the command, because a result
-// must not be refused for the size of its output. The report's counts go ahead, so that no crash keeps the result without its
-// cost.
+// applyReportApart runs a command that is too large together with its report. It sends the report after the command, because a
+// job's result must not be refused for the size of its output. Only the report's counts, such as the job's cost, are sent before
+// the command, so that a crash cannot leave the result stored without its cost.
 func (s *Service) applyReportApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	report := c.WithReport
 	c.WithReport = nil
 	if spent := counts.Only(report); spent != nil {
 		ahead := &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: spent}}
-		if r, leader := s.applyNow(ctx, actor, ahead); r.Outcome != boardpb.Outcome_OUTCOME_OK { // the command would be refused alike
+		// If the counts are refused, the command would be refused for the same reason.
+		if r, leader := s.applyNow(ctx, actor, ahead); r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			return s.Applied(r, leader)
 		}
 	}
@@ -76,8 +77,9 @@ func dropOutput(a *boardpb.AttemptReport) {
 	}
 }
 
-// judgeReports asks the hook about all reports at once, and after a rejection about each half. So hundreds of
-// printing jobs cost one question, and leave the hook its time for other writes.
+// judgeReports asks the BeforeWrite hook about reports, and removes the output and progress of those that it rejects. It asks
+// about all reports at once, and after a rejection about each half. So hundreds of printing jobs usually cost one call, which
+// leaves the hook time for other writes.
 func (s *Service) judgeReports(ctx context.Context, c *boardpb.Command, b *state.Board, reports []*boardpb.AttemptReport) {
 	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: "report", Message: &boardpb.Report{Attempts: reports}}
 	for i, a := range reports {
@@ -106,7 +108,8 @@ func (s *Service) judgeReports(ctx context.Context, c *boardpb.Command, b *state
 	}
 }
 
-// reportTexts has each stream as it was printed and, if that differs, as readers see it.
+// reportTexts returns the texts of a report for the hook. Each stream comes as it was printed and, if that differs, also as
+// readers see it.
 func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []Text) {
 	add := func(name string, data []byte) {
 		if len(data) > 0 {
@@ -128,7 +131,8 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 	return append(texts, Text{at + "key", a.Key})
 }
 
-// withOverlap joins the new pieces of a stream, behind the end of the stored ones.
+// withOverlap returns the last hookOverlap bytes of a stream's stored output, followed by its new pieces. It is nil if the new
+// pieces have no data.
 func withOverlap(stored, pieces []*boardpb.Output) (data []byte) {
 	if !slices.ContainsFunc(pieces, func(piece *boardpb.Output) bool { return len(piece.Data) > 0 }) {
 		return nil

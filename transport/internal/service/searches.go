@@ -12,7 +12,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxSearches bounds the searches that run or wait for their turn. They take no place among the calls in flight.
+// maxSearches bounds the searches that run or wait for their turn. They do not count against the limit on calls in flight.
 const maxSearches = 256
 
 // searchTurns lets searches use half of the cores, so that Raft and the writes keep the rest.
@@ -20,7 +20,8 @@ type searchTurns chan struct{}
 
 func newSearchTurns() searchTurns { return make(searchTurns, max(1, runtime.GOMAXPROCS(0)/2)) }
 
-// A search waits for an index for at most longestIndexWait, and says how far that has got in time for its caller to hear it.
+// A search waits at most longestIndexWait for an index to be built, and then answers with the progress of the build. It answers at
+// least indexAnswerEarly before its caller's deadline, so that the answer arrives.
 const longestIndexWait, indexAnswerEarly = 30 * time.Second, 500 * time.Millisecond
 
 // searchInTurn runs a search once it gets one of the searchTurns. The caller has already waited for the consistency asked for.

@@ -29,7 +29,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// leaderLink carries a command to the leader, and returns its result and whom that node takes for the leader.
+// leaderLink carries a command to the leader. It returns the command's result, and the leader as the answering node knows it.
 type leaderLink interface {
 	Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader)
 }
@@ -47,8 +47,8 @@ type Service struct {
 	receipts *receipts
 	held     *heldCalls
 
-	AnyKey    func(board string, declared *boardpb.Namespace) // as in transport.Config
-	declaring *semaphore.Weighted                             // see wholeSchema
+	AnyKey    func(board string, declared *boardpb.Namespace) // if set, a first write declares its namespace, and this is told of it
+	declaring *semaphore.Weighted                             // the lock for such declarations; see wholeSchema
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
@@ -80,7 +80,7 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 		answer = s.applyWaiting(ctx, actor, c)
 	} else if c.GetWithReport() != nil && proto.Size(c) > limits.MaxRequestBytes {
 		answer = s.applyReportApart(ctx, actor, c)
-	} else if c.MayRunAsJob() {
+	} else if c.MayRunAsJob() { // a command that may take many log entries, such as a fork
 		answer = s.applyJob(ctx, actor, c, nil)
 	} else {
 		r, leader := s.applyNow(ctx, actor, c)
@@ -91,7 +91,8 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	return answer
 }
 
-// MayClaimAttachments tells whether a command gets takes_attachments if its caller knows them.
+// MayClaimAttachments tells whether a command may claim an item, on a cluster whose items can have attached files. Apply sets
+// TakesAttachments in such a command if its caller can handle those files.
 func (s *Service) MayClaimAttachments(c *boardpb.Command) bool {
 	claims := c.GetClaim() != nil || c.GetClaimNext() != nil || c.GetComplete().GetNext() != nil || c.GetWorkBatch() != nil ||
 		slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return op.GetClaim() != nil })
@@ -113,11 +114,15 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		return refused, nil
 	}
 	c.Actor = actor
+	// This wait reports what the session has not been shown yet, so the board must first learn what it has just read.
 	if c.GetFileWait().GetResume() {
 		s.receipts.flushForLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
 	}
+	// The hook is asked about the commands that store or delete an agent's text, which is what Says tests.
 	hooked := s.Hooks.BeforeWrite != nil && board.Says(c)
-	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked { // a leader checks it when it proposes
+	// A leader checks a command when it proposes it. The check is needed here only before the command is forwarded or shown to a
+	// hook.
+	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked {
 		if refused := fsm.Check(c); refused != nil {
 			return refused, nil
 		}
@@ -254,6 +259,7 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	for changed := s.leaderChanged(); refusal.WasNotDone(r); {
 		// A try that the end of the call cuts short would turn this definite answer into "unknown".
 		until, _ := ctx.Deadline()
+		// So the pause (rest) must fit into spare, which is the remaining time less a reserve for the try.
 		rest, spare := pauseAfter(r), time.Until(until)-WaitForLeader
 		if rest <= WaitForLeader { // most elections take less, so even a caller with little time waits for one
 			rest = min(rest, spare)
@@ -274,7 +280,8 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	return r, leader
 }
 
-// leaderChanged is closed when the leadership moves or opens. It is nil while this node is no member.
+// leaderChanged returns a channel that is closed when the leader changes, or when this node becomes ready to lead. It is nil while
+// this node is no member.
 func (s *Service) leaderChanged() <-chan struct{} {
 	if n := s.member.Node.Load(); n != nil {
 		return n.LeaderChanged()
@@ -331,7 +338,8 @@ func (s *Service) Applied(r *boardpb.Result, leader *wirepb.Leader) *wirepb.Appl
 	return &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: s.member.Self.Id, ElectionDelayMs: s.electionDelayMs(r)}
 }
 
-// leaderFor returns the leader to name beside a result. A refused caller goes on trying for as long as it hears of one.
+// leaderFor returns the leader to report beside a result. A refused caller goes on trying for as long as it is told of a leader.
+// So a refusal as unavailable reports none if this node has lost contact with its leader.
 func (s *Service) leaderFor(r *boardpb.Result) *wirepb.Leader {
 	if n := s.member.Node.Load(); r.GetCode() == boardpb.Code_CODE_UNAVAILABLE && n != nil && n.LeaderLost() {
 		return nil
@@ -339,7 +347,8 @@ func (s *Service) leaderFor(r *boardpb.Result) *wirepb.Leader {
 	return s.member.Leader()
 }
 
-// electionDelayMs tells a caller who finds the cluster unavailable how much longer to wait, because the voters are far apart.
+// electionDelayMs is the extra time that an election needs if the voters are far apart. A caller who finds the cluster unavailable
+// should wait that much longer. It is 0 for any other result.
 func (s *Service) electionDelayMs(r *boardpb.Result) int64 {
 	if n := s.member.Node.Load(); n != nil && r.GetCode() == boardpb.Code_CODE_UNAVAILABLE {
 		return n.ElectionDelay().Milliseconds()

@@ -32,9 +32,9 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 	return view
 }
 
-// SettledForBackup waits for a View that the caller can store. An older client needs a settled one, because a feature level
-// below 4 cannot hold half of a change. And no export of one board may show the upload tickets that an unfinished edit of many
-// items holds. The board "" stands for all.
+// SettledForBackup waits for a View that the caller can store as a backup. It must wait in two cases. A client below feature level
+// 4 needs a settled View, because its format cannot hold half of a change. And an unfinished edit that attaches files to many
+// items holds upload tickets, which are secrets that the export of a board must not show. The board "" stands for all.
 func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
 	level, older := BackupLevel(ctx, view)
 	older = older && level < state.Level4

@@ -14,8 +14,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// MaxHeld bounds the calls that this node holds for claims that wait. They take no place among
-// the calls in flight.
+// MaxHeld bounds the calls that this node keeps open for waiting claims. They do not count against the limit on calls in flight.
 const MaxHeld = 16_384
 
 // answerEarly is how long before its deadline a held call is answered, so that the answer arrives.
@@ -54,8 +53,8 @@ func (h *heldCalls) release(of claimOf, call *heldCall) {
 	}
 }
 
-// Served takes the claims whose wait has ended from the state machine. Nil means that any of them may have. It runs on the
-// goroutine that applies entries, so it never blocks.
+// Served is called by the state machine with the claims whose wait has ended. nil means that any wait may have ended. It runs on
+// the goroutine that applies entries, so it never blocks.
 func (s *Service) Served(all []state.Served) {
 	h := s.held
 	h.mu.Lock()
@@ -70,8 +69,8 @@ func (s *Service) Served(all []state.Served) {
 	}
 }
 
-// tell skips a call that has not taken its previous signal. That loses nothing, because the call then sends its command again,
-// and gets the result that the board remembers.
+// tell gives a result to the calls. It skips a call that has not taken its previous signal. That loses nothing, because the call
+// then sends its command again, and gets the result that the board remembers.
 func tell(calls []*heldCall, r *boardpb.Result) {
 	for _, call := range calls {
 		select {
@@ -103,7 +102,9 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 	}
 	for request := c; ; {
 		r, leader := s.applyNow(ctx, actor, request)
-		if request != c && r.Proposed == boardpb.Proposed_PROPOSED_NO { // the first try has committed, and may be granted
+		// This was a repeat, and it did not reach the log. But the first try has committed and may still be granted, so the caller
+		// must not be told that nothing was done.
+		if request != c && r.Proposed == boardpb.Proposed_PROPOSED_NO {
 			return s.Applied(refusal.Unknown("the command waited on the board, and this node could not learn what became of it"), leader)
 		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
@@ -114,7 +115,7 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 			if served != nil {
 				return s.Applied(s.Told(ctx, c, served), nil)
 			}
-			request = proto.CloneOf(c) // the board remembers its result under its identity
+			request = proto.CloneOf(c) // send it again: the board recognizes the repeat, and answers with the stored result
 			request.Actor = nil
 		case <-ctx.Done():
 			return s.Applied(r, leader)

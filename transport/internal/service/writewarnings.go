@@ -16,6 +16,8 @@ func (s *Service) MayWarnOfWrite(c *boardpb.Command, r *boardpb.Result) bool {
 	return ignoresUnique || mayCiteInvalidated
 }
 
+// doubtsOfWrite tells which warnings a stored write may need. ignoresUnique means that it asked for a unique append in a namespace
+// that does not check for duplicates. mayCiteInvalidated means that it cites records, and the board has invalidated ones.
 // doubtsOfWrite looks at the board as this node has it, which on a follower may lack the write itself.
 func (s *Service) doubtsOfWrite(c *boardpb.Command, r *boardpb.Result) (ignoresUnique, mayCiteInvalidated bool) {
 	cites, unique := len(c.GetSet().GetCites())+len(c.GetAppend().GetCites()) > 0, c.GetAppend().GetUnique()
@@ -42,7 +44,7 @@ func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *
 	if !ignoresUnique && !mayCiteInvalidated {
 		return r
 	}
-	r = proto.CloneOf(r) // several held calls may share it
+	r = proto.CloneOf(r) // several waiting calls may share this result
 	r.NotUnique = ignoresUnique
 	if mayCiteInvalidated {
 		r.Mark = s.markOfWrite(ctx, c, r)
@@ -50,8 +52,9 @@ func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *
 	return r
 }
 
-// markOfWrite names the invalidated sources of a new version, or is nil. The write has succeeded, so a node that has not
-// applied it in time answers without a warning.
+// markOfWrite returns a warning (a mark) that lists the invalidated records which a new version cites, directly or through others.
+// It is nil if there are none. It is also nil if this node does not apply the write in time: the write has succeeded, so its
+// answer then goes out without a warning.
 func (s *Service) markOfWrite(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Mark {
 	n := s.member.Node.Load()
 	if n == nil {

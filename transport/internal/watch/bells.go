@@ -20,7 +20,7 @@ import (
 type bells struct {
 	mu          sync.Mutex
 	boards      map[string]*watched   // the boards that have watchers
-	credentials []*boardpb.Credential // a change wakes everybody, so that a watch ends with its credential
+	credentials []*boardpb.Credential // if these change, all watchers are woken, so that a watch ends when its credential does
 }
 
 type watched struct {
@@ -122,7 +122,8 @@ func (s *Hub) Run(ctx context.Context, n *node.Node) {
 func (b *bells) collectMoved(v *state.View) (moved []*bell) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	credentials := v.Cluster().Credentials // replaced when one changes
+	// The state machine replaces this slice when any credential changes, so comparing its length and address is enough.
+	credentials := v.Cluster().Credentials
 	credentialsChanged := len(credentials) != len(b.credentials) || len(credentials) > 0 && &credentials[0] != &b.credentials[0]
 	b.credentials = credentials
 	for board, w := range b.boards {

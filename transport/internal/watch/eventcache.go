@@ -75,6 +75,7 @@ func (t *encodedEvent) matches(e *boardpb.Event, hasEntry, values bool) bool {
 // The cache compares events by their pointers, so it never confuses those of two boards or incarnations. Only very old events
 // get a new pointer at each read, and so miss the cache.
 func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *encodedEvent {
+	// retained means that the watcher wants the value, and the board still has that version.
 	retained := key.Retains(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%eventCacheSize]
 	if last := place.Load(); last != nil && mark == nil {

@@ -21,10 +21,10 @@ import (
 
 const (
 	bookmarkEvery   = 30 * time.Second // on an idle stream; clients are promised one every 60 s
-	watchEvents     = 256              // events of one message, more only within one rev
-	watchBytes      = 64 << 10         // of one message, more only within one rev
+	watchEvents     = 256              // the events of one message; it takes more only to finish a rev
+	watchBytes      = 64 << 10         // the bytes of one message; it takes more only to finish a rev
 	snapshotPinned  = 5 * time.Minute  // how long a snapshot may hold its View
-	aheadWait       = 5 * time.Second  // for a start above this node's head
+	aheadWait       = 5 * time.Second  // how long a watch waits for a starting rev that this node does not have yet
 	snapshotPerPage = 256
 )
 
@@ -64,7 +64,7 @@ type watch struct {
 	incarnation string
 	next        uint64 // the lowest rev not yet read
 
-	roster *member.Roster // the watcher hears when this one is outdated
+	roster *member.Roster // the cluster's addresses as the watcher knows them; it is sent the new ones when they change
 
 	send   func(context.Context, *Sending) error
 	cursor atomic.Uint64 // the lowest rev the stream has not taken
@@ -130,6 +130,7 @@ func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wire
 		return nil, nil, s.Member.NoMember()
 	}
 	view := n.View()
+	// Check the request before any wait. This node may not have the board yet, and any other board will do for that check.
 	likely := view.Board(request.Board)
 	if likely == nil {
 		likely = view.Board(state.DefaultBoard) // the patterns are checked alike for every board
@@ -168,10 +169,10 @@ func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wire
 	}
 	if from, given := request.Start.(*wirepb.WatchRequest_FromRev); given {
 		w.next = max(from.FromRev, 1)
-		if planted.Bug("M16a") && w.next > 1 { // the bug: one late
+		if planted.Bug("M16a") && w.next > 1 { // a bug for the fault tests: it starts one rev late
 			w.next++
 		}
-		if planted.Bug("M16b") && w.next > 1 { // the bug: one early
+		if planted.Bug("M16b") && w.next > 1 { // a bug for the fault tests: it starts one rev early
 			w.next--
 		}
 		if refused := w.retained(b); refused != nil {
@@ -217,7 +218,8 @@ func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.Watch
 	return view, nil
 }
 
-// run sends the snapshot and the past events, then a bookmark to say that the watcher has caught up, and then the new events.
+// run sends the snapshot and the past events, then a bookmark, and then the new events. A bookmark is a message without events,
+// which says that the watcher has caught up to a rev.
 func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.Member.Self.Id,
 		Unmatched: w.query.Unmatched()}
@@ -251,7 +253,9 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 	defer age.Stop()
 	for {
 		changed := bell.changed()
-		if planted.Bug("M17") { // nothing wakes a watcher for what is only appended
+		// planted.Bug is true only in the fault tests. Bug M17 shows events that are in the log but not committed. Nothing wakes a
+		// watcher for those, so it polls.
+		if planted.Bug("M17") {
 			soon := make(chan struct{})
 			time.AfterFunc(20*time.Millisecond, func() { close(soon) })
 			changed = soon
@@ -288,7 +292,8 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 	}
 }
 
-// announceMembers sends the new roster with a bookmark, which clients of every release expect at any time.
+// announceMembers sends the cluster's new addresses. They travel in a bookmark, because clients of every release accept a bookmark
+// at any time.
 func (w *watch) announceMembers(ctx context.Context) *boardpb.Result {
 	w.roster = w.hub.Member.Roster()
 	m := bookmark(w.next - 1)
@@ -296,8 +301,8 @@ func (w *watch) announceMembers(ctx context.Context) *boardpb.Result {
 	return w.put(ctx, m)
 }
 
-// subscribe does nothing in a normal build, because a cursor needs no subscription and so cannot miss an event between the past
-// and the new ones. The fault tests plant that classic bug here.
+// subscribe does nothing in a normal build. A classic bug of feeds is to miss an event between reading the past and subscribing to
+// the new events. A cursor needs no subscription, and so cannot have that bug. The fault tests plant it here.
 func (w *watch) subscribe() {
 	planted.Point("feed-subscribe")
 	if planted.Bug("M19") { // the bug: it goes on from where the board is by now
@@ -348,7 +353,7 @@ func (w *watch) sendPage(ctx context.Context, b *state.Board) (sent bool, cut *b
 // current returns the board as this node has it now, or the reason why the watch must end.
 func (w *watch) current() (*state.Board, *boardpb.Result) {
 	view := w.node.View()
-	if planted.Bug("M17") { // the bug: what is appended is told
+	if planted.Bug("M17") { // the bug: it shows entries that are in the log but not committed
 		if ahead, ok := planted.Noted(w.node).(*state.View); ok && ahead.Applied() > view.Applied() {
 			view = ahead
 		}
@@ -401,7 +406,7 @@ func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compact
 		return true
 	})
 	if w.next < oldest {
-		if planted.Bug("M18") { // the bug: nobody hears of what is gone
+		if planted.Bug("M18") { // the bug: it skips compacted events without telling the watcher
 			w.next = oldest
 			return w.page(b)
 		}

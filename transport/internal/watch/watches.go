@@ -29,7 +29,7 @@ type sharedStream struct {
 
 	mu     sync.Mutex
 	byID   map[uint32]*watchGroup // by the client's id of each watch; nil once the stream has ended
-	groups map[string]*watchGroup // by their keys
+	groups map[string]*watchGroup // by watchGroup.key
 }
 
 // A watchGroup is the watches of a stream that differ only in their start. One cursor serves all its members. sharedStream.mu
@@ -83,6 +83,7 @@ func (a *sharedStream) receive(ctx context.Context, next func() (*wirepb.Watches
 		if err != nil {
 			return nil
 		}
+		// A request without a watch ends the watch with that id.
 		if request.Watch == nil {
 			a.drop(request.Id)
 			continue
@@ -115,6 +116,7 @@ func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// The stream has ended meanwhile.
 	if a.byID == nil {
 		a.hub.Together.Leave()
 		return nil

@@ -27,6 +27,7 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 		}
 		var page []state.Entries
 		page, from, more = w.records(b, from)
+		// Reached returns a refusal if the read has needed history that the board no longer keeps.
 		if lost := board.Reached(b); lost != nil {
 			return lost
 		}

@@ -9,8 +9,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// withBBR lets a connection change to BBR when losses hold back what this node sends. Only the sender's choice counts,
-// so both ends of a connection make it.
+// withBBR lets a TCP connection switch to the congestion control BBR when packet loss slows what this node sends. The choice
+// affects only the sending side, so both ends of a connection make it.
 func (w *Wire) withBBR(conn net.Conn) net.Conn {
 	return platform.WithBBROnLoss(conn, func(err error) {
 		w.noBBR.Do(func() {

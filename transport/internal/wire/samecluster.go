@@ -8,7 +8,8 @@ import (
 	"raftboard/internal/network/samecluster"
 )
 
-// clusterCredentials tell each handshake which cluster this node belongs to by then.
+// clusterCredentials give each TLS handshake the id of this node's cluster, so that the handshake can refuse a client that wants
+// another cluster. They ask for the id each time, because the node may join its cluster only after it has begun to listen.
 type clusterCredentials struct {
 	credentials.TransportCredentials
 	identity func() (clusterID, clusterName string)

@@ -35,7 +35,7 @@ const (
 	expirySaid   = 24 * time.Hour  // between two such warnings in the log
 	troubleSaid  = 5 * time.Second // between two warnings about failed connections
 
-	peerPing     = 20 * time.Second // of an idle link; servers allow one every 10 s
+	peerPing     = 20 * time.Second // between two pings on an idle connection; servers allow one every 10 s
 	PeerPingWait = 10 * time.Second
 	peerDialWait = 2 * time.Second
 )
@@ -49,7 +49,7 @@ type Wire struct {
 	troubles rate.Sometimes
 	expiring rate.Sometimes
 	noBBR    sync.Once
-	pin      atomic.Pointer[[sha256.Size]byte] // finding the issuer checks signatures, and clients ask for it often
+	pin      atomic.Pointer[[sha256.Size]byte] // caches AuthorityPin: clients ask for it often, and finding the issuer checks signatures
 
 	renewalWarning func() string // nil if an operator renews the files
 }
@@ -59,7 +59,8 @@ func New(dial func(context.Context, string) (net.Conn, error), files *certs.File
 	return NewRenewing(dial, files, nil, logger)
 }
 
-// NewRenewing is New for files that the node renews by itself. It warns of what renewalWarning returns, not of an early end.
+// NewRenewing is New for certificate files that the node renews by itself. The Wire then does not warn that the certificate
+// expires soon. It logs what renewalWarning returns instead.
 func NewRenewing(dial func(context.Context, string) (net.Conn, error), files *certs.Files, renewalWarning func() string, logger hclog.Logger) *Wire {
 	w := &Wire{dial: dial, Files: files, renewalWarning: renewalWarning, logger: logger.Named("tls"),
 		troubles: rate.Sometimes{First: 3, Interval: troubleSaid}, expiring: rate.Sometimes{First: 1, Interval: expirySaid}}
@@ -159,8 +160,8 @@ func (w *Wire) toPeer(addr string) credentials.TransportCredentials {
 	return certs.Client(config, func(err error) { w.Trouble("cannot speak to another node", addr, err) })
 }
 
-// Peer makes a connection that connects by itself and tries again soon. With TLS the node there must
-// have a certificate for the host in addr.
+// Peer returns a gRPC connection to another node. It connects on first use, and reconnects soon after a failure. With TLS, that
+// node must have a certificate for the host in addr.
 func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return w.MeteredPeer(addr, &transfer.Meter{}, more...)
 }
@@ -198,6 +199,8 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Look gives a clear error if only one end uses TLS. Its flags say whether this end uses TLS, and whether this end was
+	// dialled.
 	conn = certs.Look(w.withBBR(conn), w.Files != nil, false)
 	if w.Files == nil {
 		return conn, nil
@@ -261,11 +264,13 @@ func (w *Wire) AdmitStream(server any, stream grpc.ServerStream, call *grpc.Stre
 	return next(server, stream)
 }
 
-// Advertised is the address that others are told to dial. A name stays a name: it may resolve differently on other
-// machines, and differently tomorrow.
+// Advertised is the address that others are told to dial. A host name is passed on unresolved, because it may resolve differently
+// on other machines, or later.
 func (w *Wire) Advertised(configured, listenAddr string, listener net.Listener) string {
 	host, port, _ := net.SplitHostPort(cmp.Or(configured, listenAddr))
 	boundHost, boundPort, _ := net.SplitHostPort(listener.Addr().String())
+	// Names returns an error if the certificate lacks a host. So this is true if it has the listener's IP address, but not the
+	// host name.
 	onlyIPCertified := w.Files != nil && w.Files.Names(host) != nil && w.Files.Names(boundHost) == nil
 	if configured == "" && (Wildcard(listenAddr) || onlyIPCertified) {
 		host = boundHost
