@@ -36,7 +36,9 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 		return nil, badRequest("Raftboard-Work-Tree", "write a percent sign as %25", "the header Raftboard-Work-Tree is not escaped as in a query")
 	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
-	if event.Edits() { // an error would let the edit go on without a word to the model
+	// If the hook answers with an error, Claude Code lets the edit go on and tells the model nothing.
+	// So for an edit, Hook renews the leases itself, and a failed renewal does not end the request here.
+	if event.Edits() {
 		agent.Renew = true
 		return agent.Hook(q.r.Context(), event)
 	}
@@ -54,5 +56,5 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 }
 
 // hookWithin ends the read of news before Claude Code gives up on the hook. The board gives each
-// notice only once, so one that was already fetched would be lost.
+// notice only once, so if Claude Code gave up first, a notice that was already fetched would be lost.
 const hookWithin = 5500 * time.Millisecond

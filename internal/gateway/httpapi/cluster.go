@@ -56,7 +56,8 @@ func getCluster(q *request, in *struct {
 	return answer, err
 }
 
-// admitsNodes tells whether this node can make join strings. The status matters more, so a failure counts as no.
+// admitsNodes tells whether this node can make join strings, with which new nodes join the cluster.
+// If the call fails, the answer is no, so that getCluster can still show the cluster's status.
 func admitsNodes(q *request) bool {
 	var members wirepb.MembersResponse
 	err := q.caller.Node.Invoke(q.ctx, wirepb.Cluster_Members_FullMethodName, &wirepb.MembersRequest{}, &members)

@@ -37,8 +37,9 @@ func badETag(header, text string) error {
 // listedTag is a constant: a member of a list of tags. A quoted tag may hold commas.
 var listedTag = lazyregexp.New(`(?:W/)?"[^"]*"|[^,\s]+`)
 
-// parseETags returns the tags of a header that a node can have made, the oldest first. A quoted tag of
-// another server is valid but matches no version. An empty or unquoted one, or a quoted *, is a script's mistake.
+// parseETags returns those tags in a header that have our format, the oldest version first. It skips a quoted
+// tag in another format, which is valid HTTP but matches no version. It refuses an empty tag, an unquoted tag
+// in another format, and a quoted *, because those are mistakes in a script.
 func parseETags(header, list string) (tags []stamp, err error) {
 	members := listedTag.FindAllString(list, -1)
 	if len(members) == 0 {
@@ -61,6 +62,7 @@ func noTagOfThisBoard() error {
 		Message: "If-Match names no ETag of this board", Hint: "GET the key, and send its ETag in the header If-Match"}), http.StatusPreconditionFailed}
 }
 
+// namesVersion reports whether tags has the current version, either with the current incarnation or with none.
 func namesVersion(tags []stamp, current stamp) bool {
 	return slices.Contains(tags, current) || slices.Contains(tags, stamp{number: current.number})
 }
@@ -119,8 +121,8 @@ func (in conditional) parse() (condition, error) {
 	return condition{stamp: stamp{number: version}, source: "if_version"}, nil
 }
 
-// bind ties the request to the incarnation that the condition names. From a list it first drops the tags of
-// other incarnations.
+// bind ties the request to the incarnation of the board that the condition names. If If-Match lists tags of
+// several incarnations, bind first asks the board for its own, and drops the tags of the others.
 func (c *condition) bind(q *request) error {
 	tags := append([]stamp{c.stamp}, c.later...)
 	if slices.ContainsFunc(c.later, func(tag stamp) bool { return tag.incarnation != c.incarnation }) {
@@ -137,8 +139,8 @@ func (c *condition) bind(q *request) error {
 	return q.bind(c.incarnation)
 }
 
-// write calls send with the oldest version that the condition accepts, and again while a conflict
-// shows that the key is at a later one of them. The idempotency keys of those commands are derived
+// write calls send with the oldest version that the condition accepts. If a conflict shows that the key is at a later
+// version that is also accepted, it calls send again with that version. The idempotency keys of those commands are derived
 // from the caller's, so a retry sends the same commands.
 func (c condition) write(q *request, send func(version uint64) (*boardpb.Result, error)) (*boardpb.Result, error) {
 	for version := c.number; ; {
@@ -182,6 +184,8 @@ func (c condition) explain(q *request, err error) error {
 	default:
 		return err
 	}
+	// A failed If-Match or If-None-Match gets the status 412. The source is empty if the request had no
+	// condition, or a list of tags in If-None-Match. Such a list fails only if the key is at a listed version.
 	if c.source == "" && (refused.Result.Field == "deleted" || !namesVersion(c.unwanted, stamp{q.board.Incarnation(), refused.Result.Version})) {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 // Counts are the amounts that a job reports about its attempt, such as tokens or dollars. The
 // budgets of queues are checked against them.
 
-var countName = lazyregexp.New(`^[\w.-]{1,32}$`) // constant: what a board takes
+var countName = lazyregexp.New(`^[\w.-]{1,32}$`) // constant: the names of counts that a board accepts
 
 const countsExample = `write it as "counts": {"usd": 0.02}`
 
@@ -20,7 +20,7 @@ const countsExample = `write it as "counts": {"usd": 0.02}`
 // countsExample to the refusal of a malformed one.
 type countsByName map[string]float64
 
-// risingNames is embedded wherever a request has totals.
+// risingNames is embedded in each input whose counts are totals so far, rather than amounts to add.
 type risingNames struct {
 	Rising []string `json:"rising" doc:"The names in counts whose totals are sums of your additions. The board never lowers those, so requests may overtake each other."`
 }

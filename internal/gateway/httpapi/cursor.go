@@ -7,9 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A stamp is a version or revision together with the incarnation in which it counts. It is written
-// INCARNATION-NUMBER, or as the number alone, since the default board has no incarnation before its
-// first write.
+// A stamp is a version or revision together with the board's incarnation, an id that changes when the board is
+// restored. A stamp is written INCARNATION-NUMBER, or as the number alone, since the default board has no incarnation
+// before its first write.
 type stamp struct {
 	incarnation string
 	number      uint64
@@ -36,8 +36,8 @@ func parseStamp(text string) (stamp, bool) {
 // (STAMP.SUB).
 type eventCursor struct {
 	stamp
-	sub    uint32
-	inside bool
+	sub    uint32 // the event's number within the revision
+	inside bool   // the place is after the event sub, and not after the whole revision
 }
 
 func (c eventCursor) String() string {
@@ -63,6 +63,7 @@ func (c eventCursor) nextRev() uint64 {
 	return c.number + 1
 }
 
+// passed reports whether the event lies before the cursor.
 func (c eventCursor) passed(e *boardpb.Event) bool {
 	return e.Rev < c.nextRev() || e.Rev == c.number && e.Sub <= c.sub
 }
@@ -85,7 +86,8 @@ func badCursor(name, text string) error {
 	return badRequest(name, "copy it unchanged from an earlier answer of this route", "`%.80s` is not a cursor", text)
 }
 
-// bind makes the board refuse the request's calls with reset unless it has this incarnation.
+// bind ties the request to an incarnation. A board with another incarnation then refuses the request's
+// calls with CODE_RESET. An empty incarnation changes nothing.
 func (q *request) bind(incarnation string) error {
 	switch bound := q.board.Incarnation(); {
 	case incarnation == "" || incarnation == bound:

@@ -20,7 +20,8 @@ func decisionRoutes() group {
 	}}
 }
 
-// deliberation selects the messages that count.
+// deliberation selects the messages from which an answer is computed. They are on one desk, which is a
+// named channel of the transcript.
 type deliberation struct {
 	onDesk
 	At     uint64  `query:"at" doc:"Answer as of this message. The default is the newest."`

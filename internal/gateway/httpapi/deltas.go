@@ -60,8 +60,8 @@ func acceptMessages(q *request, in *struct {
 }) (answer jsonform.Object, err error) {
 	who := q.who(in.inLoop)
 	if !q.hasLoop(in.inLoop) {
-		// The command needs a loop, though the watermark is the principal's. This one ends soon,
-		// because a member with an open loop counts as being at work.
+		// The command needs a loop (a session on the board), although the watermark belongs to the principal. The caller
+		// named no loop, so we open one. It gets a short life, because an agent with an open loop counts as being at work.
 		who.Agent, who.TTL = "transcript-accept", 10*time.Second
 	}
 	err = q.loops.With(q.r.Context(), who, func(l *client.Loop) (err error) {

@@ -34,7 +34,8 @@ func planDigest(q *request, in *struct {
 	return jsonform.DigestPlan(read.Rev, got), err
 }
 
-// messageRange names messages as a plan gave them. The hash proves that the caller has read them.
+// messageRange is a range of messages that planDigest or planArchive gave the caller. The hash proves
+// that the caller has read them.
 type messageRange struct {
 	From    uint64 `json:"from" required:"true"`
 	Through uint64 `json:"through" required:"true"`

@@ -41,6 +41,7 @@ func download(q *request, in *downloadInput) (jsonform.Object, error) {
 		return nil, statusError{badRequest("If-Match", "download it from its start", "the file has the ETag %s", tag), http.StatusPreconditionFailed}
 	case listed(in.IfNoneMatch):
 		w.status = http.StatusNotModified
+	// Send the whole file if the caller asks for no range, or for a range of a file with another ETag.
 	case !partial || in.IfRange != "" && in.IfRange != tag:
 		from, to = 0, size
 	case from >= to:
@@ -54,7 +55,7 @@ func download(q *request, in *downloadInput) (jsonform.Object, error) {
 		w.header.Set("Content-Length", strconv.FormatInt(to-from, 10))
 	}
 	switch {
-	case q.r.Method == http.MethodHead || w.status == http.StatusNotModified:
+	case q.r.Method == http.MethodHead || w.status == http.StatusNotModified: // these answers have no body
 	case to-from == size:
 		_, err = q.board.Download(q.ctx, ref, file.Name, w, client.TransferOptions{})
 	default:
@@ -117,7 +118,7 @@ func parseRange(header string, size int64) (from, to int64, partial bool) {
 	return 0, size, false
 }
 
-// fileWriter holds the status back until the first byte, so that a failure before it is an ordinary problem.
+// fileWriter holds the status back until the first byte, so that an earlier failure can still get an error status.
 type fileWriter struct {
 	q      *request
 	status int
@@ -134,7 +135,8 @@ func (w *fileWriter) begin() {
 	}
 }
 
-// Write flushes, so that no deadline runs while the store is slow, and an abort loses none of the good bytes.
+// Write flushes each piece. That way no write deadline runs while we wait for a slow attachment store,
+// and if the download is aborted, the caller has all the bytes that were written before.
 func (w *fileWriter) Write(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil

@@ -63,7 +63,8 @@ func (in *feedInput) hasStart() bool {
 	return in.Cursor != "" || in.AfterRev != nil || in.FromRev != nil
 }
 
-// open makes the feed. Without a start it stands at the present if fromNow, or else at the beginning.
+// open makes the feed. If the request names no start, the feed begins at the present when fromNow is set,
+// and otherwise at the board's first event.
 func (in *feedInput) open(q *request, fromNow bool) (*feed, error) {
 	filter := &wirepb.WatchRequest{Patterns: in.Patterns, To: in.To, Execution: in.Execution, IncludeValues: in.Values}
 	if len(in.Patterns) == 0 {
@@ -119,7 +120,7 @@ type getEventsInput struct {
 func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 	q.w.Header().Set("Vary", "Accept")
 	streams := acceptsEventStream(strings.Join(q.r.Header.Values("Accept"), ","))
-	if in.LastEventID != "" { // EventSource reconnects with the URL that it began with
+	if in.LastEventID != "" { // a browser's EventSource reconnects with its first URL, so the start in the URL is out of date
 		in.Cursor, in.AfterRev, in.FromRev, in.Snapshot = in.LastEventID, nil, nil, false
 	}
 	switch {
@@ -140,6 +141,7 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 	}
 	for {
 		answer, err := in.answerPage(f, 0)
+		// Try again only if the board has dropped the events at the cursor, and the caller named no start.
 		if !errors.Is(err, client.ErrCompacted) || in.hasStart() || resultOf(err).OldestRev <= f.cursor.nextRev() {
 			return answer, err
 		}
@@ -153,7 +155,8 @@ func waitForChange(q *request, in *feedInput) (jsonform.Object, error) {
 		return nil, err
 	}
 	if len(in.Kinds) == 0 {
-		for kind := range boardpb.Kind_KIND_CONFLICT { // the kinds from here on are notes, such as reads and refusals
+		// Wait only for changes. The kinds from KIND_CONFLICT on are mere notes, such as reads and refusals.
+		for kind := range boardpb.Kind_KIND_CONFLICT {
 			if kind > 0 && boardpb.Kind_name[int32(kind)] != "" {
 				f.filter.Kinds = append(f.filter.Kinds, kind)
 			}

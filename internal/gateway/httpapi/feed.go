@@ -15,7 +15,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-const maxEventPageBytes = 1 << 20 // of values; the event that crosses it is the last
+const maxEventPageBytes = 1 << 20 // a page ends with the event that brings the size of its values to this limit
 
 // errEnough ends a watch that has delivered what was wanted.
 var errEnough = errors.New("enough")
@@ -38,7 +38,8 @@ func (f *feed) request() *wirepb.WatchRequest {
 	return r
 }
 
-// watch runs until receive returns an error, the node ends the watch or ctx ends. errEnough is no error.
+// watch runs until receive returns an error, the node ends the watch or ctx ends. If receive returns
+// errEnough, watch returns nil.
 func (f *feed) watch(ctx context.Context, r *wirepb.WatchRequest, receive func(*wirepb.WatchResponse) error) error {
 	var stopped error
 	cut := f.q.caller.Watch(ctx, r, func(m *wirepb.WatchResponse) error {
@@ -73,7 +74,8 @@ func (f *feed) head(ctx context.Context, incarnation string) (stamp, error) {
 		Start: &wirepb.WatchRequest_Now{Now: true}})
 }
 
-// catchUp brings this node up to date, and refuses a cursor that lies in the future.
+// catchUp brings this node up to date, and refuses a cursor that lies in the future. The refusal
+// blames the parameter whose name is in field.
 func (f *feed) catchUp(field string) error {
 	if f.stale {
 		f.q.w.Header().Set(headerStale, "true")
@@ -88,7 +90,7 @@ func (f *feed) catchUp(field string) error {
 	return err
 }
 
-// advance moves the cursor through a message. It calls each for every new event, with the cursor
+// advance moves the cursor through one message of a watch. It calls the function each for every new event, with the cursor
 // just after that event.
 func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*wirepb.WatchEvent) error) error {
 	if opened := m.GetOpened(); opened != nil {
@@ -102,7 +104,7 @@ func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*
 	if upTo == 0 {
 		return nil
 	}
-	if f.cursor.incarnation == "" { // the default board has got one with its first write
+	if f.cursor.incarnation == "" { // the default board had no incarnation yet, but its first write has now given it one
 		at, err := f.opening(ctx, f.request())
 		if err != nil {
 			return err
@@ -146,7 +148,7 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 			events, size, last = append(events, f.object(e)), size+len(e.Entry.GetValue()), f.cursor
 			return nil
 		})
-		caughtUp = caughtUp || m.GetBookmark() != nil // the first bookmark follows the events that were already there
+		caughtUp = caughtUp || m.GetBookmark() != nil // a watch sends its first bookmark after all the old events
 		hasAnswer := wait == 0 || len(events) > 0
 		if err == nil && caughtUp && hasAnswer {
 			return errEnough
@@ -154,6 +156,7 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 		return err
 	})
 	switch {
+	// The watch ended for some reason other than the timer of the wait.
 	case err == nil || ctx.Err() == nil || f.q.ctx.Err() != nil:
 		return events, more, err
 	case len(events) > 0:

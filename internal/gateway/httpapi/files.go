@@ -50,9 +50,11 @@ func viewFile(q *request, in *viewFileInput) (jsonform.Object, error) {
 	if client.IsFileVersion(op.Path) {
 		return written(q.board.ViewFileVersion(q.ctx, op.Path, client.ReadOptions{}, op.ViewRange...))
 	}
-	// HEAD shows no text, so it must not mark any as seen. Observers and closed boards have no loops.
+	// A view within a loop (the agent's session) marks the file as seen. HEAD shows no text, so it uses no loop.
 	if q.hasLoop(in.inLoop) && q.r.Method != "HEAD" {
 		res, err := q.doInLoop(in.inLoop, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
+		// An observer may not open a loop, and a closed board opens none. In those two cases we go on to
+		// view the file without a loop, unless the caller named a loop by its id.
 		if in.Loop != "" || !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrStopping) {
 			return written(res, err)
 		}
@@ -77,7 +79,8 @@ func runMemoryCommand(q *request, in *memoryCommandInput) (jsonform.Object, erro
 	return q.observed(seen, nil, seen.Outcome != "ok" && seen.Outcome != "timeout")
 }
 
-// observed answers with what a model is to be told. A refusal is a problem that has that text too.
+// observed answers with the text that a model is to be told. If refused is set, the answer has an
+// error status, and still contains that text.
 func (q *request) observed(seen *client.Observation, newsRev *uint64, refused bool) (jsonform.Object, error) {
 	answer := jsonform.Observation(seen)
 	if newsRev != nil {

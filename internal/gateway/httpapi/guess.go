@@ -27,12 +27,12 @@ type guess struct {
 	given     []given         // the caller's fields, from the path, the query and the body alike
 	value     []byte          // the body, unless it was taken apart
 	agent     string          // the caller's name, if it came in a field but belongs in a header
-	namespace jsonform.Object // to add before the request can succeed
+	namespace jsonform.Object // a namespace that the caller must add before the request can succeed
 	notes     []string
 	changed   bool // the corrected request differs from the refused one
 }
 
-// correction returns the members of a problem that give the caller's own request, corrected.
+// correction returns the JSON members to add to a refusal. They show the caller's own request, corrected.
 func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) {
 	if !mend.Applies(refused) || IsUpload(q.r) {
 		return nil
@@ -49,7 +49,7 @@ func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) 
 	if usable && g.changed {
 		line = g.curl()
 	}
-	if line != "" && q.r.Header.Get(headerIdempotencyKey) != "" { // the board may remember the refusal under the old one
+	if line != "" && q.r.Header.Get(headerIdempotencyKey) != "" { // the board may remember the refusal under the old key
 		g.note("send it with a new Idempotency-Key")
 	}
 	members.AddSet("try_note", strings.Join(g.notes, "; "))
@@ -90,13 +90,15 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	call := mend.Call{Verb: s.verb, Key: key}
 	call.HasVersion = g.find("if_version") != nil || g.r.Header.Get("If-Match")+g.r.Header.Get("If-None-Match") != ""
 	takesItems := g.target.id == "postItems" || g.target.name() == "POST /claims"
+	// If the request lists several keys, it has no single subject. We then work on the key that the board refused.
 	inList := s.verb == "" && takesItems && refused.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE
 	if inList {
 		call = mend.Call{Verb: mend.Post, Key: refused.Key}
 	}
 	lostRace := call.HasVersion && refused.Outcome == boardpb.Outcome_OUTCOME_CONFLICT
+	// A prefix with no separator at its end may stop in the middle of a key's segment.
 	endsInSegment := s.name == "prefix" && strings.TrimRight(key, "/:") == key
-	if g.target.name() == "POST /queues" && mend.Key(key) == "" { // an empty variable must not pause every queue
+	if g.target.name() == "POST /queues" && mend.Key(key) == "" { // an empty shell variable must not lead to a pause of every queue
 		return false
 	}
 	if call.Verb == "" || lostRace || endsInSegment {
@@ -110,7 +112,8 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	}
 	fix, cleared := mend.Of(ctx, b, call)
 	if indexOf(g.target.handler.input.members, "dry_run") >= 0 {
-		if fix.Pattern != "" { // a new namespace would have no items
+		// A route with dry_run changes existing items. If the fix is to add a namespace, there are no such items.
+		if fix.Pattern != "" {
 			return false
 		}
 		g.previewIfWidened(call.Key, fix.Key)
@@ -122,7 +125,7 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 		g.note("an item's key lies below the name of its queue, as in " + fix.Key + "/1; the member to of POST /items, and next of POST /claims, need no key")
 	}
 	if inList || !cleared {
-		return cleared && fix.Call == call
+		return cleared && fix.Call == call // we cannot rewrite a key within a list, so the fix must leave it as it is
 	}
 	g.notes = append(g.notes, fix.Notes...)
 	g.apply(s, call, fix)
@@ -167,7 +170,7 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 		g.put("key", fix.Key)
 		g.switchRoute(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
 		g.moveValueToBody()
-	case s.name == "prefix": // which takes no pattern
+	case s.name == "prefix": // a prefix cannot hold a pattern, so a corrected one goes into the field pattern
 		if tidy := mend.Key(call.Key); tidy != strings.TrimSuffix(call.Key, "/") {
 			*g.find(s.name), g.changed = given{name: "pattern", text: fix.Key}, true
 		}

@@ -28,7 +28,7 @@ func (g *guess) curl() string {
 			path = strings.Replace(path, "{"+v.name+"}", escapeInURL(g.shown(v.name, v.text)), 1)
 		case member >= 0 && g.find(v.name).text != v.text: // the path and the body disagree
 			return ""
-		case member >= 0 && g.find(v.name) != &g.given[i]: // they say the same
+		case member >= 0 && g.find(v.name) != &g.given[i]: // the field was given twice with the same text, so skip the repeat
 		case member >= 0:
 			members = append(members, `"`+v.name+`":`+g.shown(v.name, compact(v.asJSON(&in.members[member]))))
 		default:
@@ -85,7 +85,8 @@ type correctedRequest struct {
 
 type shownHeader struct{ name, text string }
 
-// command words a request. It repeats the caller's headers that say who calls, and those of the route.
+// command writes a request as a shell command. From the refused request it copies the headers that
+// identify the caller, and those in routeHeaders.
 func (g *guess) command(method, path, body string, routeHeaders ...string) string {
 	origin := "http://"
 	if g.r.TLS != nil || g.r.Header.Get("X-Forwarded-Proto") == "https" {
@@ -152,7 +153,7 @@ func escapeInURL(text string) string {
 }
 
 // quoteInJSON quotes a word for a command that people copy out of a JSON string, where each " has become \".
-// Inside $'…', a shell reads both alike.
+// Inside $'…', a shell reads \" as ", so the command works with or without the backslashes.
 func quoteInJSON(word string) string {
 	if strings.Contains(word, `"`) && !strings.ContainsAny(word, `\'`) {
 		return "$'" + word + "'"

@@ -22,7 +22,7 @@ const maxGuessBytes = 16 << 10
 // A given is one field of a refused request, which the correction (see guess) may rename or move.
 type given struct {
 	name, text string
-	raw        []byte // if it was a member of the body
+	raw        []byte // the field's JSON, if the field was a member of the body
 }
 
 // asJSON returns the value as JSON, in the form that the member f takes.
@@ -59,7 +59,8 @@ func (g *guess) takesValue() bool { return g.target.id == "setKey" || g.target.i
 // isOpaque tells whether the body has members that are passed on unread.
 func (g *guess) isOpaque() bool { return len(g.value) > 0 && !g.takesValue() }
 
-// gather collects the parameters and the members under the names that the route has for them.
+// gather collects the request's query parameters and body members, under the names that the route has
+// for them. It returns false if the request cannot be corrected.
 func (g *guess) gather() bool {
 	query, malformed := url.ParseQuery(g.r.URL.RawQuery)
 	body, unread := g.readBody()
@@ -76,6 +77,8 @@ func (g *guess) gather() bool {
 	members, isObject := membersOf(body)
 	keyInBody := g.takesValue() && g.find("key") == nil && isObject
 	switch {
+	// Keep the body in one piece if it is too large to take apart, or if the route takes a whole body
+	// and we need not look for the key in it.
 	case len(body) > maxGuessBytes, len(in.body) > 0 && !keyInBody:
 		g.value = body
 	case g.target.id == "postItems" && g.isBareValue(body, members):
@@ -118,6 +121,7 @@ func membersOf(body []byte) (members []given, isObject bool) {
 // isBareValue reports whether the body of a post is the item's input itself, rather than an object
 // that describes the item.
 func (g *guess) isBareValue(body []byte, members []given) bool {
+	// A body that has a member with one of these names describes the item.
 	wrappers := "value data payload input items key queue"
 	if g.find("key") != nil || g.find("to") != nil {
 		wrappers = "value"
@@ -134,7 +138,8 @@ func isProse(body []byte) bool {
 	return len(text) > 0 && utf8.Valid(text) && !bytes.ContainsAny(text[:1], `{["'`)
 }
 
-// completeValue gives a write a value that it accepts.
+// completeValue makes sure that a write has a value that its route accepts. It adds an example if the
+// value is missing, and the parameter text if the value is not JSON. It returns false if that does not help.
 func (g *guess) completeValue() bool {
 	needsOne := g.takesValue() || g.target.id == "postItems" && g.find("items") == nil
 	hasOne := len(g.value) > 0 || g.find("value") != nil
@@ -164,7 +169,7 @@ func (g *guess) moveValueToBody() {
 // none, the field keeps its own name, and there will be no corrected request.
 func (g *guess) take(v given) {
 	for _, name := range g.namesFor(v.name) {
-		if name != v.name && g.find(name) != nil { // the path has given that one
+		if name != v.name && g.find(name) != nil { // a field already has that name, for example one from the path
 			continue
 		}
 		renamed := given{name, v.text, v.raw}
@@ -241,7 +246,7 @@ func inMillis(text string) string {
 	return text
 }
 
-// accepts asks the route's own decoder.
+// accepts reports whether the route has the field v, and whether the route's decoder takes its value.
 func (g *guess) accepts(v given) bool {
 	in := g.target.handler.input
 	if i := indexOf(in.members, v.name); i >= 0 {

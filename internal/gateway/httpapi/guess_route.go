@@ -27,9 +27,11 @@ func (g *guess) switchRoute(name string) bool {
 	return i >= 0
 }
 
-// findRoute chooses the route that was meant, and takes its subject from the path.
+// findRoute chooses the route that the caller meant, and reports whether it found one. It takes the
+// route's subject, such as a key or a pattern, from the path.
 func (g *guess) findRoute() bool {
 	words, namesBoard := g.cutBoard()
+	// g.endpoint is the route that the request matched, if any. A matched route outside any board is not corrected.
 	if len(words) == 0 || g.endpoint != nil && !namesBoard {
 		return false
 	}
@@ -75,7 +77,8 @@ func (g *guess) cutBoard() (words []string, namesBoard bool) {
 	return words, false
 }
 
-// takeRoute accepts words that are the path of a route, on the board or beside it.
+// takeRoute points the guess at the route whose path is words, below either /v1/boards/NAME or /v1.
+// It reports whether there is such a route.
 func (g *guess) takeRoute(method string, words []string) bool {
 	for _, start := range [][]string{{"", "v1", "boards", g.boardName}, {"", "v1"}} {
 		for _, e := range g.api.byMethod[method] {
@@ -84,7 +87,7 @@ func (g *guess) takeRoute(method string, words []string) bool {
 				continue
 			}
 			if e == g.endpoint {
-				routed.segments = g.segments // with the empty ones, which may be why the key was refused
+				routed.segments = g.segments // keep the empty segments, which may be why the key was refused
 			}
 			g.target = e
 			for _, f := range e.handler.input.path {
@@ -102,7 +105,7 @@ func (g *guess) cutVerb(words []string) (verb string, rest []string) {
 	belowQueue := last > 1 && hasWord(queueWords, words[0])
 	belowClaims := last > 0 && words[0] == "claims"
 	endsInVerb := belowQueue || belowClaims
-	if belowQueue && hasWord("messages message send", words[last]) { // other queues call their items so
+	if belowQueue && hasWord("messages message send", words[last]) { // other queue systems call their items messages
 		return "items", words[1:last]
 	}
 	if endsInVerb && g.rowFor(words[last]) != nil {
@@ -143,7 +146,7 @@ func (g *guess) takeAsKey(words []string) bool {
 		if mend.IsTypo(words[0], first) && g.takeRoute(g.r.Method, slices.Concat([]string{first}, words[1:])) {
 			return !g.target.handler.input.streams()
 		}
-		if words[0] == first && first != "claims" { // which also begins the keys of the default queue
+		if words[0] == first && first != "claims" { // claims is a route, but the keys of the default queue begin with it too
 			return false
 		}
 	}

@@ -27,7 +27,7 @@ const everydayRoutes = "GET / lists the routes; the usual ones below /v1/boards/
 const uploadSteps = "to attach a file, send it with curl -T FILE to /v1/boards/NAME/uploads?name=FILE, " +
 	`and put the member attachment of its answer into POST /items, as in {"to":"QUEUE","value":"TEXT","attachments":[ATTACHMENT]}`
 
-// pathWords is a constant: the first row that matches counts.
+// pathWords is a constant: the words that we recognize in a wrong path. The first matching row is used.
 var pathWords = []pathWord{
 	{"", "set put write", "PUT /keys/{key}", ""},
 	{writeMethods, keyWords, "PUT /keys/{key}", ""},
@@ -94,7 +94,7 @@ type subject struct {
 	verb    mend.Verb
 }
 
-// subjects is a constant: where a route has several, the first is the usual one.
+// subjects is a constant: the subjects of each route. Where a route has several, the first is the usual one.
 var subjects = map[string][]subject{
 	"GET /keys/{key}":     {{"key", "KEY", mend.Get}},
 	"GET /history/{key}":  {{"key", "KEY", mend.Get}},
@@ -132,7 +132,8 @@ var subjects = map[string][]subject{
 	"POST /namespaces":    {{"pattern", "PATTERN", ""}},
 }
 
-// fieldWords is a constant: guessed names of parameters and members, and ours. The first that the route has counts.
+// fieldWords is a constant: the names that people try for parameters and members, and our names for them.
+// Of our names, the first one that the route accepts is used.
 var fieldWords = []struct{ theirs, ours string }{
 	{"q query search term", "text"},
 	{"queue to topic", "to next pattern"},
@@ -155,7 +156,8 @@ var fieldWords = []struct{ theirs, ours string }{
 	{"text plain", "raw"},
 }
 
-// needlessFields is a constant: guessed names that a corrected request does without, and why.
+// needlessFields is a constant: the fields that people try and that a corrected request drops. Each row has
+// the ids of the routes, the names of the fields, and a note that says why they are dropped.
 var needlessFields = []struct{ ids, theirs, note string }{
 	{"setKey appendItem", "ttl ttl_ms ex expire expires", noExpiry},
 	{"find listKeys getHistory", "author by agent", "this route has no filter by author, so the answer has the records of everybody"},

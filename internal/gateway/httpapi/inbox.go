@@ -58,7 +58,7 @@ func sendMessage(q *request, in *struct {
 		res, err = q.board.Send(q.ctx, letter)
 	}
 	if _, err := written(res, err); err != nil {
-		if refused := resultOf(err); refused.Field == "parent" || refused.Field == "content" { // the transcript's names for them
+		if refused := resultOf(err); refused.Field == "parent" || refused.Field == "content" { // the board's names for reply_to and text
 			refused.Field = map[string]string{"parent": "reply_to", "content": "text"}[refused.Field]
 		}
 		return nil, err
@@ -85,8 +85,10 @@ func (q *request) absent(recipients []string) (absent []string) {
 			if who.Rows[i].Status == "gone" {
 				absent = append(absent, name)
 			}
+			// A name that Who does not list may be a script that only reads its inbox. Such a script has a
+			// read position, so the name counts as absent only if it has none.
 		} else if inbox, _, err := q.board.Inbox(q.r.Context(), client.InboxOptions{Name: name, Limit: 1}); err == nil && inbox.ReadThrough == 0 {
-			absent = append(absent, name) // a script that only reads its inbox has no loop, but it has a read position
+			absent = append(absent, name)
 		}
 	}
 	return absent

@@ -77,7 +77,8 @@ func (in *input) decode(q *request, into reflect.Value) error {
 			return err
 		}
 	}
-	for _, name := range []string{"If-Match", "If-None-Match"} { // the write would happen whatever they say
+	// Refuse these headers on a write that cannot check them. Otherwise the write would happen whatever they say.
+	for _, name := range []string{"If-Match", "If-None-Match"} {
 		if q.endpoint.method != http.MethodGet && q.r.Header[name] != nil && indexOf(in.header, name) < 0 {
 			return badRequest(name, "leave it out; to make a write depend on a key, use a guard of POST /txn", "this route cannot check %s", name)
 		}
@@ -116,7 +117,8 @@ func (in *input) decodeQuery(query string, into reflect.Value) error {
 	return nil
 }
 
-// unknownName refuses a name that is not among known. If it is among misplaced, the hint is move.
+// unknownName refuses a name that is not among the known fields. The misplaced fields belong in another
+// part of the request. If the name is one of those, the text in move becomes the hint.
 func unknownName(kind, name string, known, misplaced []field, move string) error {
 	names := make([]string, len(known))
 	for i, f := range known {
@@ -132,7 +134,7 @@ func unknownName(kind, name string, known, misplaced []field, move string) error
 	return badRequest(name, hint, "the %s %q is unknown", kind, name)
 }
 
-// parse stores text in v, or appends it if v is a slice. A refusal calls the field name.
+// parse stores text in v, or appends it if v is a slice. name is what a refusal calls the field.
 func (f *field) parse(name, text string, v reflect.Value) error {
 	var valid bool
 	switch {

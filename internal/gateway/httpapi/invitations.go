@@ -33,8 +33,8 @@ func createInvitation(q *request, in *invitationInput) (jsonform.Object, error) 
 	return q.showOnce(jsonform.Invitation(made.ID, made.Text, "login", in.Principal, made.Endpoints, in.TTLMs.duration()), err)
 }
 
-// inviteNode makes a join string. It refuses a scope, because whoever sends one expects the string
-// to be limited by it.
+// inviteNode makes a join string, with which a new node joins the cluster. It refuses a scope (roles, boards
+// or keys), because the sender would expect the scope to limit the string, and a node has no limits.
 func inviteNode(q *request, in *invitationInput) (jsonform.Object, error) {
 	hasScope := in.Roles != nil || in.Boards != nil || in.Keys != nil
 	if in.Principal != "" || hasScope {

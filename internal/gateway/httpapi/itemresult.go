@@ -21,7 +21,8 @@ type wantingResult struct {
 	WaitMs *millis `json:"wait_ms" doc:"How long to wait for the result. The default is 30,000, and the limit 600,000."`
 }
 
-// check runs before the post, so that a mistake posts nothing.
+// check runs before the post, so that a mistake posts nothing. listed is the length of the member items,
+// which is 0 in the post of a single item.
 func (in wantingResult) check(listed int) error {
 	switch {
 	case in.WaitMs != nil && !in.Result:

@@ -60,7 +60,7 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	}
 	got, read, err := jsonform.GetRef(q.ctx, q.board, in.Key, q.pastOptions(in.readingPast))
 	if err != nil {
-		if failed := q.caller.FailedRead(); errors.Is(err, client.ErrNotFound) { // the caller may wait for the key from here
+		if failed := q.caller.FailedRead(); errors.Is(err, client.ErrNotFound) { // report the revision, so that the caller can wait from it
 			q.shown = stamp{failed.GetIncarnation(), failed.GetRev()}
 		}
 		return nil, err
@@ -184,7 +184,8 @@ type keyPage struct {
 }
 
 // read reads one page. The board lists values only by pattern, so a prefix takes two reads at one
-// revision. Usually only one of its two patterns lies in a namespace.
+// revision: one of the key itself, and one of the keys below it. Usually only one of the two lies in a
+// namespace, so ErrUndeclaredNamespace from just one read is not a failure.
 func (in *listKeysInput) read(q *request, patterns []string) (keyPage, error) {
 	opts, limit := q.pastOptions(in.readingPast), min(cmp.Or(in.Limit, defaultPageSize), maxPageSize)
 	first, firstErr := readKeys(q, patterns[0], in.After, limit, in.Values, opts)

@@ -31,14 +31,16 @@ func lockRoutes() group {
 	}}
 }
 
-// lockOwner is embedded in the input of the routes that take or end locks in a loop.
+// lockOwner is embedded in the input of the routes that take or end locks. It names the loop (an agent's
+// session on the board) that owns the locks.
 type lockOwner struct {
 	inLoop
 	BodyLoop string  `json:"loop" doc:"The same as the parameter."`
 	Lease    *string `json:"lease" doc:"The handle of a claim of yours, whose loop then acts. A lock is then for that item, and ends with its lease."`
 }
 
-// resolve returns the loop that the request names, or else the claim whose loop acts.
+// resolve returns the loop and the claim that the request names. Either may be absent. With a claim, the
+// request acts in the loop that holds the claim.
 func (in lockOwner) resolve(q *request) (inLoop, *lease.Handle, error) {
 	if in.Loop != "" && in.BodyLoop != "" {
 		return inLoop{}, nil, badRequest("loop", "name it once", "both the URL and the body name a loop")
@@ -113,7 +115,7 @@ func unlocked(res *boardpb.Result, err error) (jsonform.Object, error) {
 	return jsonform.Unlocked(res), nil
 }
 
-// onPathLock is embedded in the input of the routes of one grant.
+// onPathLock is embedded in the input of the routes that act on the paths that one POST /locks has locked.
 type onPathLock struct {
 	Handle string `path:"lock" doc:"The member lock of the answer to POST /locks."`
 }

@@ -23,7 +23,8 @@ func addNamespace(q *request, in *namespaceInput) (jsonform.Object, error) {
 	ctx := q.r.Context()
 	mode := boardpb.Mode(boardpb.Mode_value["MODE_"+strings.ToUpper(in.Mode)])
 	answer := jsonform.Obj("pattern", in.Pattern, "mode", in.Mode)
-	for { // each conflict means that somebody else's change has succeeded
+	// Try again after each conflict. That needs no limit, because a conflict means that somebody else's change has succeeded.
+	for {
 		got, _, err := q.board.Describe(ctx, client.ReadOptions{})
 		if err != nil {
 			return nil, err
@@ -65,7 +66,7 @@ func namespaceOf(settings *boardpb.BoardSettings, pattern string) *boardpb.Names
 // removedNamespaces names the default namespaces that the board has dropped because a new one overlaps them.
 func removedNamespaces(ctx context.Context, b *client.Board, sent *boardpb.BoardSettings) (patterns []string) {
 	now, _, err := b.Describe(ctx, client.ReadOptions{})
-	if err != nil { // the settings are changed, so an error would mislead
+	if err != nil { // the namespace has been added, so the request must not look as if it had failed
 		return nil
 	}
 	for _, ns := range sent.Namespaces {

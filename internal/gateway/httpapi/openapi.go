@@ -179,6 +179,7 @@ func (r *route) responses(named shapes) object {
 		"4XX": reference("responses", "Problem"),
 		"5XX": reference("responses", "Problem"),
 	}
+	// A route with no shape for its answer sends a file instead of JSON.
 	if r.answer == "" || r.id == "getKey" {
 		headers[headerMark] = object{"schema": typeSchema("string"), "description": "Set if the version is invalidated, or may rest on one that is."}
 	}

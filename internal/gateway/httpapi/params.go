@@ -67,8 +67,8 @@ func needsLoop() error {
 		"this route needs to know which agent is calling")
 }
 
-// withLoop calls use with the loop that a request names by id or by Raftboard-Agent, and once more
-// if the agent's loop had ended. It refuses a request that names none.
+// withLoop calls the function use with the loop that a request names by id or by Raftboard-Agent. If the agent's
+// loop has ended, it calls use once more with a new loop. It refuses a request that names no loop.
 func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
 	if !q.hasLoop(in) {
 		return needsLoop()
@@ -76,7 +76,8 @@ func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
 	return q.loops.With(q.r.Context(), q.who(in), use)
 }
 
-// readersLoop returns the id of the loop that a read is about, or "" if the caller names none or may have none.
+// readersLoop returns the id of the caller's loop, for a read. It returns "" if the caller names no loop,
+// or is not allowed to open one.
 func (q *request) readersLoop(in inLoop) (id string, err error) {
 	if in.Loop != "" || !q.hasLoop(in) {
 		return in.Loop, nil
@@ -84,7 +85,8 @@ func (q *request) readersLoop(in inLoop) (id string, err error) {
 	err = q.withLoop(in, func(l *client.Loop) error {
 		id = l.ID()
 		status, _, err := q.board.LoopStatus(q.ctx, id, client.ReadOptions{})
-		if status.GetLoop().GetState() == boardpb.LoopState_LOOP_STATE_ENDED { // only a write would be refused for that
+		// The board refuses only writes in an ended loop. So we make that refusal here, and withLoop opens a new loop.
+		if status.GetLoop().GetState() == boardpb.LoopState_LOOP_STATE_ENDED {
 			return refuse(&boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: id})
 		}
 		return err

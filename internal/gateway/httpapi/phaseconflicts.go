@@ -77,7 +77,7 @@ func settleConflict(q *request, in *struct {
 	}
 	op := &boardpb.PhaseSettle{Conflict: in.Conflict, Data: in.Data, KeepCurrent: in.Keep}
 	if in.Version != nil {
-		if *in.Version == 0 { // the board would decide at any version
+		if *in.Version == 0 { // the board would take 0 to mean any version
 			return nil, badRequest("if_version", "name the version that you read, or leave if_version out", "if_version is 0, and versions begin at 1")
 		}
 		op.IfVersion = *in.Version

@@ -8,7 +8,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxExportBytes bounds the one answer about phases that has no pages, since the node builds it in memory.
+// maxExportBytes bounds the export of phases. Unlike the other answers about phases, the export has no
+// pages, so the node builds all of it in memory.
 const maxExportBytes = 8 << 20
 
 func phaseHistoryRoutes() group {

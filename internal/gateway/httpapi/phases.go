@@ -136,7 +136,8 @@ func unlockPhase(q *request, in *onLock) (jsonform.Object, error) {
 	return written(q.doInLoop(in.inLoop, &boardpb.Command{Op: &boardpb.Command_PhaseUnlock{PhaseUnlock: op}}))
 }
 
-// phaseWork is what a caller must repeat in each request, because the node remembers nothing of earlier ones.
+// phaseWork says which lock the caller holds and which dependencies it has read. The caller must repeat
+// this in each write or completion, because the node remembers nothing of earlier requests.
 type phaseWork struct {
 	Generation uint64 `json:"generation" doc:"The generation of your lock, if you took one."`
 	Inputs     []struct {

@@ -18,6 +18,7 @@ type toQueue struct {
 }
 
 // post sends the items to the queue in.To. held is the lease of the job that posts them, or nil.
+// single says that the request had one item rather than a list, so the answer needs no list of keys.
 func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
 	ctx := q.ctx
 	switch {

@@ -97,6 +97,7 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
 		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")
 	}
+	// The body has both a single item and a list, or neither.
 	if single == (len(in.Items) > 0) {
 		return nil, badRequest("items", `send {"key":…,"value":…}, or {"items":[…]} with such objects; {"to":"QUEUE","value":…} needs no key`, "the body must be either one item or a list of items")
 	}
@@ -147,7 +148,8 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	mayExist := in.SkipExisting || in.Identical || in.Child
 	fitsSet := single && plain && !mayExist
 	if errors.Is(err, client.ErrNotActive) && fitsSet && in.Backlog == nil {
-		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
+		// The cluster's feature level is too low for this Enqueue: level 1 has no Enqueue, and level 2 has none
+		// under a lease. A Set that creates the item's key also posts the item, so we send that instead.
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
 		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
 		tally = &boardpb.Tally{Posted: 1}
@@ -245,8 +247,8 @@ func (q *request) noteOnUnfinished(pattern string, opts client.ReadOptions) stri
 }
 
 // purgeItems purges in several commands, whose idempotency keys are derived from the caller's.
-// Board.Purge cannot do that. A retry therefore replays the commands that ran, and spares what has
-// been finished since.
+// Board.Purge cannot do that. Thanks to those keys, a retry gets the old answers of the commands that ran,
+// and so does not remove the items that have finished since.
 func purgeItems(q *request, in *struct {
 	Pattern     string `json:"pattern" required:"true" doc:"The items, or owned keys, to look at."`
 	Parked      bool   `json:"parked" doc:"Remove parked items instead of done ones."`

@@ -51,7 +51,7 @@ func setRule(q *request, in *struct {
 		return nil, err
 	}
 	got, _, err := q.board.Rules(inprocess.Patient(q.ctx), in.Pattern, client.ReadOptions{})
-	if err != nil { // the rule is set, so a refusal would mislead
+	if err != nil { // only the read failed, and the rule is set, so the answer is still ok
 		return jsonform.Obj("outcome", "ok", "changed", res.GetTally().GetChanged()), nil
 	}
 	return jsonform.QueueSet(res, got.Rules), nil

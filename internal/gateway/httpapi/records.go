@@ -1,6 +1,7 @@
 package httpapi
 
 // recordShapes describes the objects of package jsonform that several groups of routes answer with.
+// shape.go explains the notation.
 func recordShapes() shapes {
 	return shapes{
 		"Result": `outcome? code? key? version?:int generation?:int ttl_ms?:int rev?:int loop? loop_ttl_ms?:int replayed?:bool header_note?

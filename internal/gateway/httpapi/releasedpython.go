@@ -23,7 +23,7 @@ func (q *request) cancelledAsParked(pattern string, queue *wirepb.QueueAnswer, o
 	}
 	counts.Parked, counts.Cancelled = counts.Parked+counts.Cancelled, 0
 	if len(queue.Parked) > 0 || counts.Ready+counts.Held+counts.Delayed > 0 {
-		return nil // the client needs examples only for its last message
+		return nil // the client needs examples of parked items only when it raises Stuck, and one is enough
 	}
 	found, _, err := q.board.Search(q.ctx, &wirepb.SearchQuery{Pattern: pattern, Status: "cancelled", Limit: 10}, opts)
 	for _, row := range found.GetRows() {
@@ -32,7 +32,8 @@ func (q *request) cancelledAsParked(pattern string, queue *wirepb.QueueAnswer, o
 	return err
 }
 
-// endWaitForCancelled turns the outcome for a cancelled item into a code. The client waits again after any outcome but done.
+// endWaitForCancelled turns the outcome "not ready" of a cancelled item into an error code. Otherwise the
+// old client would go on waiting, as it does after every outcome except "done".
 func endWaitForCancelled(res *boardpb.Result) {
 	if res.Outcome == boardpb.Outcome_OUTCOME_NOT_READY && res.Field == "cancelled" {
 		res.Outcome, res.Code = boardpb.Outcome_OUTCOME_UNSPECIFIED, boardpb.Code_CODE_WRONG_STATE

@@ -30,7 +30,8 @@ type report struct {
 	Shares         string `json:"shares" doc:"The lease of another item of the batch, which has the log and the progress of both."`
 }
 
-// parseReport names a bad member by its path, which begins with at.
+// parseReport converts a report on the lease h. The argument at is the report's path in the body, such as
+// "reports[2].". A refusal puts that path before the name of the bad member.
 func (q *request) parseReport(at string, h lease.Handle, in *report) (lease.Report, error) {
 	news := &boardpb.AttemptReport{Key: h.Key, Generation: h.Generation, Progress: in.Progress, QuietMs: in.Quiet,
 		Last: in.Last != nil && *in.Last, StdoutIsResult: in.StdoutIsResult}
@@ -105,7 +106,7 @@ func reportBatch(q *request, in *struct {
 	return append(q.outcomesJSON(handles, results), jsonform.Obj("logs_off", logsOff)...), nil
 }
 
-// lastReport is embedded in each way to end a lease.
+// lastReport is embedded in the input of each route that ends a lease.
 type lastReport struct {
 	Report *report `json:"report" doc:"The attempt's last news, stored in the same commit. What the board would refuse of it is left out."`
 }

@@ -43,7 +43,7 @@ var errAnswered = errors.New("the handler has answered")
 
 // A request is what a handler works with besides its input.
 type request struct {
-	// ctx carries the Idempotency-Key, so pass it to one write only. r.Context() is without it.
+	// ctx carries the Idempotency-Key, so pass it to one write only. For further writes use r.Context(), which has no key.
 	ctx            context.Context
 	idempotencyKey string // "" if the caller sent none
 	caller         *caller.Caller
@@ -57,9 +57,9 @@ type request struct {
 	segments []string
 	body     []byte // see readBody
 	replay   *caller.Replay
-	status   int // of a success that is not a 200
+	status   int // the HTTP status of a success, if it is not 200
 	lean     leanGrants
-	shown    stamp // the revision that a feed has read, which q.board does not learn of
+	shown    stamp // the revision to report in the headers if q.board has seen none, as after a read of events
 }
 
 func (q *request) serve() {
@@ -81,7 +81,7 @@ func (q *request) serve() {
 	}
 }
 
-// prepare reads what all routes share.
+// prepare finds the caller and the board, and reads the headers that all routes share.
 func (q *request) prepare() error {
 	if q.endpoint.public {
 		return nil
@@ -132,7 +132,8 @@ func (q *request) useIdempotencyKey(key string) {
 	q.ctx = client.WithIdempotencyKey(q.ctx, key)
 }
 
-// singleHeader returns a header that may be absent, but neither empty nor, unless it is a list, repeated.
+// singleHeader returns the value of a header, or "" if it is absent. It refuses an empty or repeated header.
+// Only If-Match and If-None-Match may be repeated, because they hold lists.
 func (q *request) singleHeader(name string) (string, error) {
 	switch values := q.r.Header.Values(name); {
 	case len(values) == 0:
@@ -190,7 +191,7 @@ func (q *request) sendProblem(err error) {
 		q.w.Header().Set(headerReplayed, "true")
 	}
 	if q.endpoint.handler.input.streams() && q.r.ContentLength != 0 && q.r.ProtoMajor == 1 {
-		q.w.Header().Set("Connection", "close") // or net/http would wait for the body first
+		q.w.Header().Set("Connection", "close") // otherwise net/http would wait for the rest of the upload before it answers
 	}
 	status := problem.Status(res)
 	if e, ok := errors.AsType[statusError](err); ok {
@@ -223,7 +224,7 @@ func badRequest(field, hint, format string, args ...any) error {
 	return refuse(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-// refuse makes a problem of a Result. One with an outcome instead of a code gets 409.
+// refuse turns a Result into an error for a handler to return. A Result with an outcome instead of a code gets the status 409.
 func refuse(res *boardpb.Result) error { return &client.Error{Result: res} }
 
 // written answers a write. Only the outcome ok is a 200, so that `curl -f` fails on a conflict.

@@ -90,7 +90,7 @@ func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
 	return nil, err
 }
 
-// requeue sends a command for each selected item that is in a state.
+// requeue sends a command for each selected item that is in the given state.
 func (in itemSelection) requeue(q *request, state string, command func(key string, generation *uint64) *boardpb.Command) (jsonform.Object, error) {
 	switch {
 	case in.Key != "" && state != "stalled" && in.itemFilter == itemFilter{}:
@@ -139,7 +139,8 @@ func (in itemFilter) describe(state string) string {
 	return fmt.Sprintf("%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect) + in.Failure
 }
 
-// list finds the items of a status, or of any if that is "". rev is that of the first page.
+// list finds the matching items that are in the given state, or in any state if state is "". rev is the
+// revision at which it read the first page.
 func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, rev uint64, err error) {
 	for after := ""; ; {
 		query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Failure: in.Failure, Status: state, Limit: 1000, After: after}
@@ -157,12 +158,13 @@ func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, rev
 }
 
 // markFirstTry lets one idempotency key cover a request of many commands. A retry cannot check the
-// count again, because the first try has changed the items, so it needs the first try's verdict.
+// count again, because the first try has changed the items, so it needs the first try's verdict:
+// whether the count was as expected. The argument expected is the verdict of the present try.
 //
-// To store the verdict, markFirstTry opens a short-lived loop under the key, with the verdict in
+// To store the verdict, markFirstTry opens a short-lived loop (a session on the board) under the key, with the verdict in
 // its label. The board refuses a used key with another command. So a retry learns the verdict from
-// which of the two labels the board accepts, and the first try's revision from the replayed answer,
-// mark.
+// which of the two labels the board accepts. The result mark is the board's answer. In a retry that answer
+// is replayed, so it has the revision of the first try.
 func markFirstTry(q *request, request string, expected bool) (verdict bool, mark *boardpb.Result, err error) {
 	if q.idempotencyKey == "" {
 		return expected, nil, nil
@@ -181,7 +183,9 @@ func markFirstTry(q *request, request string, expected bool) (verdict bool, mark
 // unchangedSince drops the items that have entered their state since the first try.
 func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([]*boardpb.Lease, error) {
 	first, _, err := q.board.LoopStatus(inprocess.Patient(q.ctx), mark.Loop, client.ReadOptions{})
-	return slices.DeleteFunc(items, func(l *boardpb.Lease) bool { // partial work also gives a lease a new revision
+	// A newer revision is not enough, because saving partial work also gives a lease one. So an item with
+	// attempts is dropped only if an attempt has begun or ended since the first try.
+	return slices.DeleteFunc(items, func(l *boardpb.Lease) bool {
 		return l.Rev > mark.Rev && (l.Attempts == 0 || max(l.AcquiredTMs, l.EndedTMs) >= first.GetLoop().GetOpenedTMs())
 	}), err
 }
@@ -198,7 +202,7 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 				generation = nil // feature level 1 can check only the state
 				continue
 			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
-				continue // the other items have used up the caller's rate
+				continue // our commands for the other items have used up the caller's rate limit, so try again
 			case errors.Is(err, client.ErrWrongState), errors.Is(err, client.ErrNotFound):
 				skipped.Add(1)
 				return nil
@@ -220,7 +224,7 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 	return skipped.Load(), nil
 }
 
-// prerequisitesFirst splits items into parts that can be sent at once. A dependent that came back before
+// prerequisitesFirst splits items into parts that can be sent at once. A dependent that was requeued before
 // its prerequisite would run on the old result. A prerequisite is always posted before its dependents.
 func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
 	slices.SortStableFunc(items, byPosting)
@@ -245,7 +249,8 @@ func (q *request) bulkCommand(key string, cmd *boardpb.Command) (*boardpb.Result
 	return res, err
 }
 
-// partlyDone keeps the error of a later command from saying that nothing was done.
+// partlyDone keeps the error of a later command from saying that nothing was done. begun says that earlier
+// commands of the request may have changed items.
 func partlyDone(err error, begun bool) error {
 	if !begun {
 		return err

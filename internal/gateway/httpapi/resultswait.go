@@ -20,7 +20,8 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 	ctx, cancel := context.WithTimeout(q.ctx, wait)
 	defer cancel()
 	queue, err := q.board.WaitForQueue(ctx, pattern)
-	if err != nil && ctx.Err() != nil { // the last count is old, or a short wait had no time for one
+	// If the time ran out, count the items again. The wait's last count is old, and a short wait may have made none.
+	if err != nil && ctx.Err() != nil {
 		queue, _, err = q.board.QueueWithFeeders(q.ctx, pattern, queue.GetFeeders().GetPostedBefore(), client.ReadOptions{})
 	}
 	unfinished, statuses := jsonform.Unfinished(queue.GetCounts())

@@ -25,7 +25,7 @@ type api struct {
 	document  func() ([]byte, error)
 	loops     lease.Loops
 
-	majoritySeen atomic.Pointer[time.Time] // when a stream last checked with success
+	majoritySeen atomic.Pointer[time.Time] // when an event stream last found that this node reaches a majority of the cluster
 }
 
 // An endpoint is a route with its path taken apart.

@@ -30,7 +30,7 @@ func (a *api) groups() []group {
 // onBoard begins the path of every route that concerns one board.
 const onBoard = "/v1/boards/{board}"
 
-// A group holds the routes of one subject, and the named shapes that it adds to the document.
+// A group holds the routes of one subject. Its shapes describe JSON answers (see shape.go), and go into the OpenAPI document.
 type group struct {
 	name   string
 	about  string
@@ -38,7 +38,7 @@ type group struct {
 	shapes map[string]string
 }
 
-// A route is one operation. A GET route also answers HEAD, and every other one takes an
+// A route is one operation. A GET route also answers HEAD, and a route with any other method takes an
 // Idempotency-Key.
 type route struct {
 	method  string
@@ -61,7 +61,7 @@ type handler struct {
 }
 
 // handle makes a handler that decodes an In and passes it to fn. The object that fn returns is the
-// body of a 200, and its error becomes a problem. If fn has written the answer itself, it returns
+// body of a 200, and its error becomes an error answer. If fn has written the answer itself, it returns
 // errAnswered.
 func handle[In any](fn func(*request, *In) (jsonform.Object, error)) handler {
 	input := describeInput(reflect.TypeFor[In]())

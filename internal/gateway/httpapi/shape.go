@@ -29,7 +29,7 @@ func (named shapes) schema(shape string) object {
 		name, typ, _ := strings.Cut(member, ":")
 		name, optional := strings.CutSuffix(name, "?")
 		properties[name] = typeSchema(typ)
-		required = slices.DeleteFunc(required, func(other string) bool { return other == name }) // the last mention decides
+		required = slices.DeleteFunc(required, func(other string) bool { return other == name }) // a name's last mention decides
 		if !optional {
 			required = append(required, name)
 		}
@@ -89,7 +89,7 @@ func typeSchema(typ string) object {
 	case "time":
 		return object{"type": "string", "format": "date-time"}
 	case "any":
-		// Without the last two members, generators of clients take the object and the array to be empty.
+		// Without additionalProperties and items, client generators assume that an object or an array is empty.
 		return object{"type": []string{"object", "array", "string", "number", "boolean", "null"}, "additionalProperties": true, "items": object{}}
 	}
 	return reference("schemas", typ)

@@ -40,7 +40,8 @@ func cancelItems(q *request, in *struct {
 	})
 }
 
-// retryItems only ends delays if the request has no status, because that is what version 0.2.0 does.
+// retryItems puts the items of a status back into the queue. If the request has no status, it merely ends
+// delays, because that is what version 0.2.0 does.
 func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
@@ -51,7 +52,7 @@ func retryItems(q *request, in *struct {
 		in.Status = oneOrMore{"parked"}
 	}
 	switch {
-	case in.Status == nil && in.Afresh:
+	case in.Status == nil && in.Afresh: // forget_steps needs no status, so go on to the retry
 	case in.Status == nil && (in.Note != "" || in.Keys != nil):
 		return nil, badRequest("status", addStatus, "note and keys need a status")
 	case in.Status == nil:
@@ -66,10 +67,11 @@ func retryItems(q *request, in *struct {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
 		return nil, refuse(res)
 	}
-	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // the released answer always has count
+	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // older clients expect the member count
 }
 
-// endedOtherwise returns a copy of the refusal for an item that a retry would take with another status, or nil.
+// endedOtherwise returns a copy of the refusal in err if it says that the item is parked, cancelled or done.
+// A retry that named that status would take the item. For any other error it returns nil.
 func endedOtherwise(err error) *boardpb.Result {
 	if !errors.Is(err, client.ErrWrongState) || !slices.Contains([]string{"parked", "cancelled", "done"}, resultOf(err).Field) {
 		return nil
@@ -113,7 +115,8 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	if err != nil {
 		return nil, err
 	}
-	// A dry run changes nothing, so it leaves the idempotency key to the request that follows it.
+	// This context has no idempotency key. A dry run keeps it so, and thereby leaves the key unused for the
+	// real request that follows. The other cases of the switch below decide which key to use.
 	ctx := inprocess.Patient(q.r.Context())
 	if in.searches() {
 		if items, err = in.found(q, items); err != nil {
@@ -183,7 +186,7 @@ func (in steeredItems) selection() (client.Selection, error) {
 		return items, badRequest("pattern", `add a pattern, such as "claims/*"`, "text, holder, failure, stalled and retrying filter the items of a pattern")
 	case in.Generation != nil && in.Key == "":
 		return items, badRequest("if_generation", "name one item in key", "if_generation is for a single item")
-	case in.Status != nil && len(in.Status) == 0: // a list that was computed must not widen the selection
+	case in.Status != nil && len(in.Status) == 0: // a list that a program has filtered down to nothing must not mean the default
 		return items, badRequest("status", "name a status, or leave the list out for the usual ones", "status is empty")
 	case in.derivedStatus() && len(in.Status) > 1:
 		return items, badRequest("status", "send a request for each", "stalled and retrying cannot be combined with another status")
@@ -212,7 +215,8 @@ func (in steeredItems) found(q *request, items client.Selection) (client.Selecti
 			return items, err
 		}
 		leases = append(leases, some...)
-		// These filters describe one attempt. With the others, a cancel must also reach an item that is claimed meanwhile.
+		// These filters describe one attempt, so UpToRev leaves out the items that have moved on since the search.
+		// With the other filters, a cancel must also reach an item that is claimed meanwhile.
 		if in.Holder != "" || in.Failure != "" || status == "stalled" {
 			items.UpToRev = cmp.Or(items.UpToRev, rev)
 		}
@@ -226,9 +230,9 @@ func (in steeredItems) found(q *request, items client.Selection) (client.Selecti
 	return items, nil
 }
 
-// verified checks expect and if_generation. A retry would see what its first try has done, so it
-// takes over that try's verdict. Unless the board can replay its commands, it changes only the
-// items that are still as they were then.
+// verified checks expect and if_generation, and returns the items to change. A repeated request would see what
+// its first try has done, so it reuses the result of that try's check. Unless the board can replay the commands,
+// the repeat changes only the items that are still as they were at the first try.
 func (in steeredItems) verified(ctx context.Context, q *request, body any, items client.Selection, apply steering) (_ client.Selection, replayed bool, err error) {
 	mismatch, err := in.mismatch(ctx, q, &items, apply)
 	if err != nil {
@@ -246,14 +250,15 @@ func (in steeredItems) verified(ctx context.Context, q *request, body any, items
 		return items, false, refuse(mismatch)
 	case mark.GetReplayed() && !in.sameEachTime():
 		items.UpToRev = mark.Rev
-		if items.Pattern != "" { // a single key would be refused for its new status
+		if items.Pattern != "" { // the board refuses a single key whose status has changed, but skips it in a list
 			items.Pattern, items.Keys = "", []string{items.Pattern}
 		}
 	}
 	return items, mark.GetReplayed(), nil
 }
 
-// mismatch returns a refusal if the items are not as the caller expects. It ties items to the generation that it has checked.
+// mismatch returns a refusal if the items are not as the caller expects. After it has checked a generation, it sets
+// items.UpToRev, so that a later generation is left alone.
 func (in steeredItems) mismatch(ctx context.Context, q *request, items *client.Selection, apply steering) (*boardpb.Result, error) {
 	if in.Generation != nil {
 		page, read, err := q.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,

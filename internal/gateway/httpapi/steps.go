@@ -29,6 +29,7 @@ type stepSelection struct {
 	Values *bool    `query:"values" doc:"With false, the steps come without their values."`
 }
 
+// read returns a page of an item's steps. Unless generation is 0, the lease of that generation must still be held.
 func (in stepSelection) read(q *request, key string, generation uint64) (jsonform.Object, error) {
 	page, _, err := q.board.Steps(q.ctx, &wirepb.StepsQuery{Key: key, Generation: generation, Names: in.Names, Prefix: in.Prefix,
 		After: in.After, Limit: in.Limit, WithoutValues: isFalse(in.Values)}, client.ReadOptions{})
@@ -74,6 +75,7 @@ func storeSteps(q *request, in *struct {
 		for _, step := range in.Steps {
 			op.Steps = append(op.Steps, &boardpb.StepValue{Name: step.Name, Value: step.Value})
 		}
+		// A step without a value tells the board to forget that step.
 		for _, name := range in.Forget {
 			op.Steps = append(op.Steps, &boardpb.StepValue{Name: name})
 		}

@@ -40,7 +40,7 @@ func acceptsEventStream(accept string) bool {
 // only when the last ones are written, and the gateway's write deadline cuts off a reader that stalls.
 type eventStream struct {
 	*feed
-	writing chan struct{} // held for each write; a mutex would stop virtual time while a write blocks
+	writing chan struct{} // held for each write; waiting for a mutex would stop the fake clock of a test
 	begun   bool          // the status is sent, so a refusal has to be an event
 }
 
@@ -104,7 +104,8 @@ func (s *eventStream) begin() error {
 }
 
 func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapshot bool) error {
-	if entry := m.GetEntry(); entry != nil { // without an id, a snapshot that breaks off begins again
+	// An entry of a snapshot gets no id. A reader whose snapshot breaks off then starts it again.
+	if entry := m.GetEntry(); entry != nil {
 		return s.write("snapshot", "", jsonform.Watched(nil, entry, m.Mark, s.filter.IncludeValues, false))
 	}
 	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
@@ -129,8 +130,8 @@ func (s *eventStream) write(event, id string, data jsonform.Object) error {
 	return err
 }
 
-// keepAlive sends comments. It ends the stream on a node that has lost its majority, where they
-// would keep the reader waiting while the other nodes move on.
+// keepAlive sends comment lines to keep the connection open. It ends the stream if this node has lost its
+// majority, because the comments would keep the reader waiting while the other nodes move on.
 func (s *eventStream) keepAlive(ctx context.Context) error {
 	for tick := time.Tick(commentEvery); ; {
 		select {
@@ -156,7 +157,7 @@ func (s *eventStream) keepAlive(ctx context.Context) error {
 	}
 }
 
-// end says why the stream ends. After a reset, resuming is of no use.
+// end sends a last event that says why the stream ends. That event is "reset" if the reader cannot resume, and otherwise "end".
 func (s *eventStream) end(err error) {
 	res, event := resultOf(err), "end"
 	status := problem.Status(res)

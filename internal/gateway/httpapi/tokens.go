@@ -89,7 +89,8 @@ func (q *request) showOnce(answer jsonform.Object, err error) (jsonform.Object, 
 	return answer, err
 }
 
-// refuseEmptyScope keeps a list that a program has filtered down to nothing from granting the default.
+// refuseEmptyScope refuses a list that was sent but is empty. A program may have filtered the list down to
+// nothing, and it must not then get the default, such as all boards.
 func refuseEmptyScope(name string, list []string) error {
 	if list != nil && len(list) == 0 {
 		return badRequest(name, "name at least one, or leave the field out for its default", "%s is empty", name)

@@ -57,7 +57,8 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No model sees the status, and a program takes 200 for a grant or for a phase's data.
+	// A program takes the status 200 to mean that it got an item or a phase's data. So these two tools get an
+	// error status whenever they return neither. That does not confuse a model, which never sees the status.
 	gotNothing := seen.Outcome != "ok" && (in.Name == "bb_claim" || in.Name == "phase_read")
 	return q.observed(seen, agent.NewsRev, gotNothing || toolset.Failed(in.Name, seen))
 }

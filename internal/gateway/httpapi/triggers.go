@@ -50,6 +50,7 @@ func addTrigger(q *request, in *struct {
 }) (jsonform.Object, error) {
 	op := &boardpb.TriggerAdd{Name: in.Name, On: in.On, Post: in.Post, Event: jsonform.TriggerEvent(in.Event),
 		Existing: in.Existing, MaxDepth: in.MaxDepth, StalledForMs: in.Stalled}
+	// The trigger is a schedule if the request sets any of a schedule's fields.
 	if s := (&boardpb.Schedule{Cron: in.Cron, Tz: in.Tz, EveryMs: in.EveryMs, Value: in.Value, Paused: in.Paused}); proto.Size(s) > 0 {
 		op.Schedule = s
 	}
@@ -61,7 +62,7 @@ func (q *request) triggerAdded(name string, res *boardpb.Result, err error) (jso
 	if err != nil {
 		return nil, err
 	}
-	list, _, _ := q.board.Triggers(q.ctx, client.ReadOptions{}) // the change is made, so an error would mislead
+	list, _, _ := q.board.Triggers(q.ctx, client.ReadOptions{}) // the change is made, so a failed read must not fail the request
 	return jsonform.TriggerAdded(name, res, list.GetTriggers()), nil
 }
 

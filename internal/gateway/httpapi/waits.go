@@ -54,7 +54,7 @@ type newWait struct {
 func (in *newWait) command(h *lease.Handle) (*boardpb.Command, error) {
 	sleeps := in.Sleep != nil
 	switch {
-	case sleeps == (in.Keys != nil):
+	case sleeps == (in.Keys != nil): // both or neither
 		return nil, badRequest("keys", `send {"name":…,"keys":[…]}, perhaps with timeout_ms, or {"name":…,"sleep_ms":…}`, "a wait has either keys or sleep_ms")
 	case sleeps && (in.Timeout != nil || in.Partial):
 		return nil, badRequest("sleep_ms", "leave them out", "timeout_ms and partial do not apply to a sleep")
@@ -101,7 +101,8 @@ type awaitedPage struct {
 	Limit uint32 `query:"limit" doc:"The default and the most is 1,000. A page also ends at 1 MiB."`
 }
 
-// readOwnWait returns a page on which a job can rely: the wait is over, and no result is withheld.
+// readOwnWait reads a page of the results that the job with the lease h has waited for. It refuses unless
+// the wait is over and the job may read every result on the page.
 func (q *request) readOwnWait(ctx context.Context, h *lease.Handle, name string, at awaitedPage) (*wirepb.WaitsAnswer, error) {
 	page, _, err := q.board.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ITEMS, Key: h.Key, Generation: h.Generation, Name: name,
 		After: at.After, Limit: at.Limit}, client.ReadOptions{})

@@ -35,7 +35,8 @@ func (q *request) doUnder(held *lease.Handle, in inLoop, cmd *boardpb.Command) (
 	return q.loops.Do(q.r.Context(), q.who(in), *held, cmd)
 }
 
-// doGuarded sends one operation under a guard that it has no field for, and returns its own result.
+// doGuarded sends one operation with a guard, which is a condition that only a transaction can carry. It
+// wraps the two in a transaction, and makes the result look like that of the operation alone.
 func (q *request) doGuarded(held *lease.Handle, in inLoop, guard *boardpb.Guard, op *boardpb.TxnOp) (*boardpb.Result, error) {
 	txn := &boardpb.Txn{Guards: []*boardpb.Guard{guard}, Ops: []*boardpb.TxnOp{op}}
 	res, err := q.doUnder(held, in, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}})
@@ -180,7 +181,8 @@ func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
 		return nil, err
 	}
 	demandsAbsence := cond.source != "" && cond.number == 0 && !cond.anyVersion
-	if demandsAbsence || len(cond.unwanted) > 0 { // the board would delete any version
+	// A Delete cannot express these conditions. Without this check, the board would delete any version.
+	if demandsAbsence || len(cond.unwanted) > 0 {
 		return nil, badRequest(cmp.Or(cond.source, "If-None-Match"), "name the version that you read, or send no condition",
 			"a delete cannot demand that the key is absent, or that it is not at a version")
 	}

@@ -49,8 +49,9 @@ func (e Ending) step() *boardpb.WorkStep {
 	return step
 }
 
-// steps asks for count items of r.Next for a loop, or for the command's loop if that is "". A
-// WorkStep is one operation of a batch, and has nothing to do with the saved steps of a job.
+// steps returns the operations that claim count items of the pattern r.Next. The leases will belong to the given loop
+// (a session on the board), or to the command's loop if loop is "". A WorkStep is one operation of a batch, and has
+// nothing to do with the saved steps of a job.
 func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
 	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
 	step := &boardpb.WorkStep_ClaimNext{ClaimNext: op}
@@ -78,9 +79,10 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 	if err := cmp.Or(checkCount("count", count), req.check()); err != nil {
 		return Batch{}, err
 	}
-	who.Bound = who.board() // it learns the incarnation
+	who.Bound = who.board() // keep one handle of the board, which learns the board's incarnation from the answers
 	err = ls.withClaimant(ctx, who, func(loop string, _, opened bool) (empty bool, err error) {
 		ctx := ctx
+		// Opening the loop has already passed the rate limit. From here on, wait for that limit instead of failing.
 		if opened {
 			ctx = inprocess.Patient(ctx)
 		}
@@ -93,6 +95,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 	if err != nil || len(got.Grants) > 0 {
 		return got, err
 	}
+	// PassedOver means that items are ready, but not for this worker. The board does not let such a claim wait.
 	if mayWait := req.WaitMs != 0 && !got.Missing.PassedOver(); !mayWait {
 		return got, nil
 	}
@@ -166,7 +169,8 @@ func (ls *Loops) HeartbeatBatch(ctx context.Context, who Caller, leases []Handle
 	return results, refusedAsAWhole(results)
 }
 
-// refusedAsAWhole returns the refusal that every item has got, if it is not about any of them, such as a missing role.
+// refusedAsAWhole returns an error if every item got the same refusal, and that refusal names no item.
+// A missing role is an example.
 func refusedAsAWhole(results []*boardpb.Result) error {
 	for _, res := range results {
 		if res.Code == boardpb.Code_CODE_UNSPECIFIED || res.Code != results[0].Code || res.Key != "" {
@@ -205,6 +209,7 @@ func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings 
 	if who.Key == "" && len(claims) > 0 {
 		cleanUpAfter(ctx, func(ctx context.Context) {
 			defer releaseKey()
+			// Repeat the batch under the same key to learn what it was granted.
 			if slices.ContainsFunc(results, inDoubt) {
 				results = ask(inprocess.Patient(ctx))
 			}
@@ -239,13 +244,16 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 	grants := make([][]Grant, len(claims))
 	err := sideBySide(len(results), func(i int) (err error) {
 		if i < len(endings) {
-			if loopGone(&client.Error{Result: results[i]}) { // the caller never opened that loop, so it is told what became of its lease
+			// The caller may know only its lease and not the loop, so "the loop has ended" would not help it.
+			// The refusal of a heartbeat says what became of the lease, and we answer with that.
+			if loopGone(&client.Error{Result: results[i]}) {
 				if _, err = c.loops.Heartbeat(inprocess.Patient(ctx), c.who, endings[i].Handle, nil); final(err) {
 					got.Results[i], err = refusalOf(err), nil
 				}
 			}
 			return err
 		}
+		// The remaining results answer the claims, so turn i into an index of claims.
 		if i -= len(endings); claims[i].Outcome == boardpb.Outcome_OUTCOME_OK {
 			one := *c
 			if grants[i], err = one.accept(ctx, claims[i]); leaseLost(err) { // a retry, and the lease has ended since the first try

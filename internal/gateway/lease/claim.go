@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// confirmWithin is how long a provisional grant keeps an item from others. A grant is provisional only if this
-	// is shorter than its lease, and a default lease can adapt down to 10 s.
+	// A grant that ends a wait is provisional: it lapses unless this node confirms it within confirmWithin. The board
+	// makes a grant provisional only if this time is shorter than the lease, and a default lease can be as short as 10 s.
 	confirmWithin = 10*time.Second - time.Millisecond
-	// askEvery is how often a waiting claim is repeated, which keeps its loop alive.
+	// askEvery is how often a waiting claim is repeated, which keeps its loop (its session on the board) alive.
 	askEvery = privateTTL / 2
-	// A claim that nobody awaits is cleaned up for cleanUpFor, but delays its answer only by cleanUpWait.
+	// The clean-up after a failed claim may run for cleanUpFor. The answer to the caller waits for it only for cleanUpWait.
 	cleanUpFor, cleanUpWait = time.Minute, time.Second / 2
 )
 
@@ -36,7 +36,7 @@ type Request struct {
 	MaxAttempts uint32 // 0: no limit
 	TimeLimitMs int64  // 0: no limit
 
-	RetriesAlone bool // of a batch: an item past its first attempt comes without others
+	RetriesAlone bool // in a batch, an item past its first attempt is granted without any others
 }
 
 func (r Request) check() error {
@@ -69,7 +69,8 @@ func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []G
 	return ls.acquire(ctx, who, req, nil)
 }
 
-// acquire runs a claim in the caller's loop, or in a private one. With lock it asks for those paths instead of keys.
+// acquire runs a claim in the caller's loop, or in a private one. If lock is set, it asks for the paths in lock instead
+// of keys.
 func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boardpb.LockPaths) (grants []Grant, res *boardpb.Result, err error) {
 	until := time.Now().Add(time.Duration(req.WaitMs) * time.Millisecond)
 	err = ls.withClaimant(ctx, who, func(loop string, private, opened bool) (empty bool, err error) {
@@ -81,7 +82,8 @@ func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boa
 }
 
 // withClaimant calls use with the loop that is to hold the claim: the caller's own, or a private
-// one if the caller has none. opened and empty are as in withPrivate.
+// one if the caller has none. opened says that the private loop was opened for this call. use returns
+// empty if the loop certainly holds nothing afterwards, so that a private loop can be used again.
 func (ls *Loops) withClaimant(ctx context.Context, who Caller, use func(loop string, private, opened bool) (empty bool, err error)) error {
 	if who.Loop == "" && who.Agent == "" {
 		return ls.withPrivate(ctx, who, func(loop string, opened bool) (bool, error) { return use(loop, true, opened) })
@@ -105,7 +107,7 @@ type claim struct {
 	lock *boardpb.LockPaths // is sent in place of Request, if it is set
 
 	completion *boardpb.Complete // carries the claim in place of Request, if it is set
-	completed  *boardpb.Result   // its answer, once it was accepted
+	completed  *boardpb.Result   // the answer to completion, once the board has accepted it
 
 	key       string // the idempotency key of the current command
 	after     uint64 // where the search of a long queue continues
@@ -117,7 +119,9 @@ type claim struct {
 // run sends the claim and accepts its grants. After a failure it cleans up what the board may hold.
 func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, err error) {
 	releaseKey := func() {}
-	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") { // the bug: a retry is a new claim
+	// Use the caller's idempotency key, or else reserve one. Tests can switch on the bug M43, which ignores the
+	// caller's key, so that a retry becomes a new claim.
+	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") {
 		c.key, releaseKey = c.who.Client.ReserveKey()
 	}
 	if c.WaitMs > 0 && c.lock == nil {
@@ -175,7 +179,8 @@ func transient(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrLimitRequests) || errors.Is(err, client.ErrReadTimeout)
 }
 
-// decide sends commands until one has an outcome for the caller.
+// decide sends the claim until it gets an outcome to pass on to the caller. Where the first cases below
+// do not return, they change the command or its idempotency key, and the claim is sent again.
 func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 	for contested := false; ; {
 		res, err := c.await(ctx)
@@ -186,7 +191,7 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
 			c.key = subkey.Next(c.key)
-		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
+		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // feature level 1 searches a long queue in parts
 			c.key, c.after = subkey.Next(c.key), res.Next
 		case !contested && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
 			c.key, contested = subkey.Next(c.key), true
@@ -214,7 +219,8 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 		case !transient(err), time.Since(answered) > patience, !c.admitted && errors.Is(err, client.ErrLimitRequests):
 			return res, err
 		}
-		// The board ends the wait by itself, but late after an election or if the claim has rejoined the line.
+		// The board ends a wait by itself. But it does so late after an election, or if the claim has rejoined
+		// the line of waiting claims. So we end a wait that is a second overdue.
 		if err == nil && time.Since(c.until) > time.Second {
 			left, err := c.leaveLine(ctx)
 			if err != nil {
@@ -225,7 +231,8 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 					Message: "nothing was granted within the wait", Hint: c.verb() + " again"}, nil
 			}
 		}
-		if concurrent.Sleep(ctx, 4*shortestPause-time.Since(sent)) != nil || ctx.Err() != nil { // a node that is stopping answers at once
+		// A node that is stopping answers at once, so without this pause we would spin.
+		if concurrent.Sleep(ctx, 4*shortestPause-time.Since(sent)) != nil || ctx.Err() != nil {
 			return nil, errors.Join(err, ctx.Err())
 		}
 	}
@@ -258,6 +265,7 @@ func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
 	return c.send(ctx, c.loop, c.key, cmd)
 }
 
+// send sends one command of the claim. The rate limit may refuse the first command. Later ones wait for the limit instead.
 func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if c.admitted {
 		return send(inprocess.Patient(ctx), c.board, loop, key, cmd)
@@ -275,7 +283,7 @@ func (c *claim) leaveLine(ctx context.Context) (*boardpb.Result, error) {
 }
 
 // abandon cleans up after a claim whose caller gets no grant. granted is the board's answer, if
-// there was one. There is nobody to report a failure to, and the wait or lease then runs out.
+// there was one. If the clean-up fails, nobody can be told, and the wait or lease runs out by itself.
 func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
 	if granted == nil && c.WaitMs > 0 {
 		left, err := c.leaveLine(ctx)

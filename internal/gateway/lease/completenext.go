@@ -15,9 +15,9 @@ type Completed struct {
 	Grants []Grant         // the next item, if the caller holds it now
 }
 
-// CompleteAndClaimNext is Complete with op.Next, which claims for the loop of h in the same commit. That
-// grant is confirmed and cleaned up as in Claim. If the board cannot take both in one command, as at
-// feature level 1, it only completes, and Claim says why.
+// CompleteAndClaimNext is Complete with op.Next, which claims another item in the same commit, for the loop (session)
+// that holds h. That grant is confirmed and cleaned up as in Claim. If the board cannot take both in one command, as at
+// feature level 1, it only completes, and Completed.Claim says why.
 func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle, op *boardpb.Complete) (Completed, error) {
 	op.Key, op.Generation = h.Key, h.Generation
 	c := &claim{loops: ls, who: who, board: who.boardOf(h), loop: h.Loop, admitted: true, completion: op}
@@ -25,11 +25,11 @@ func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle,
 	switch {
 	case err == nil:
 		return Completed{Result: c.completed, Claim: claimed, Grants: grants}, nil
-	case transient(err) || refusalOf(err) == nil:
+	case transient(err) || refusalOf(err) == nil: // the board gave no final answer, so return the error below
 	case c.completed != nil: // a retry, and the next lease has ended since the first try
 		return Completed{Result: c.completed, Claim: refusalOf(err)}, nil
 	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys),
-		errors.Is(err, client.ErrRequestIDReused): // the first try may have arrived at level 1
+		errors.Is(err, client.ErrRequestIDReused): // an earlier try may have used this key for a plain completion, at feature level 1
 		why := refusalOf(err)
 		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites, Attachments: op.Attachments})
 		return Completed{Result: res, Claim: why}, err

@@ -6,7 +6,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// decideOnce settles a race between two claims of one loop. The first claim was granted the lease
+// decideOnce settles a race between two claims of one loop (one session on the board). The first claim was granted the lease
 // but lost its caller, so its clean-up wants to give the lease back. The second claim was granted
 // the same lease again, and wants to keep it. Whichever calls first decides, and both learn whether
 // the lease is kept.
@@ -31,7 +31,7 @@ func (ls *Loops) decideOnce(h Handle, keep bool) (kept bool) {
 func (c *claim) keepRenewed(ctx context.Context, res *boardpb.Result) (all bool) {
 	all = true
 	if c.lock != nil {
-		return all // the board counts how often a loop has taken a lock
+		return all // locks have no such race, because the board counts how often a loop has taken each one
 	}
 	for _, one := range perKey(res) {
 		if h := c.handle(c.loop, one); one.Renewed && !c.loops.decideOnce(h, true) {

@@ -16,5 +16,5 @@
 // is ever waited for, so the others are never provisional.
 //
 // Locks on paths are taken in the same way, and a LockHandle names all paths of a grant. They are never
-// provisional, so one whose caller has gone with its node lasts for its duration.
+// provisional, so if the caller and its node have both gone, a lock lasts for its full duration.
 package lease

@@ -45,9 +45,9 @@ func (ls *Loops) ReleaseWith(ctx context.Context, who Caller, h Handle, op *boar
 	return res, err
 }
 
-// Do sends a write that names the lease, under the lease's loop. If that loop is gone, it asks
-// under another. The board then replays its first answer to a retry, and otherwise says what became
-// of the lease instead of naming a loop that the caller never opened.
+// Do sends a write that names the lease, in the loop (the session on the board) that holds the lease. If that loop is
+// gone, Do sends the write again in a temporary loop. If the write is a retry, the board then replays its first answer.
+// Otherwise it says what became of the lease, which helps the caller more than news of a loop that it never opened.
 func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Command) (*boardpb.Result, error) {
 	b := who.boardOf(h)
 	res, err := send(ctx, b, h.Loop, who.Key, cmd)
@@ -57,7 +57,7 @@ func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Comm
 	ctx = inprocess.Patient(ctx)
 	err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
 		res, err = send(ctx, b, loop, who.Key, cmd)
-		return cmd.GetTxn() == nil, err // a transaction can claim
+		return cmd.GetTxn() == nil, err // the temporary loop is still empty, unless a transaction has claimed something in it
 	})
 	return res, err
 }

@@ -14,7 +14,7 @@ import (
 // Grant is a lease that the caller holds, with what it needs for the work.
 type Grant struct {
 	Handle    Handle
-	Result    *boardpb.Result // of this key: its value, expiry, needs, and earlier attempts with their partial work
+	Result    *boardpb.Result // the board's answer for this key: its value, expiry, needs, and earlier attempts with their partial work
 	Input     []byte          // the value that the item was posted with; nil if it was not posted
 	InputGone bool            // checkpoints have pushed the input out of the key's history
 	Attempt   uint32          // from 1
@@ -38,6 +38,7 @@ func (c *claim) handle(loop string, one *boardpb.Result) Handle {
 // accept turns the board's answer into grants.
 func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant, err error) {
 	holder := c.loop
+	// A grant that was replayed or waited for may be old, and may belong to another loop (session on the board).
 	if res.Replayed || c.WaitMs > 0 {
 		if holder, err = c.confirm(ctx, res); err != nil {
 			return nil, err
@@ -63,7 +64,8 @@ func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant
 // loop that holds them.
 func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string, err error) {
 	if !res.Replayed {
-		// A waiting retry may also be handed a grant to the loop of the first try.
+		// Usually our own loop holds the leases. But a retry that waited may be handed a grant that belongs to the
+		// loop of the first try. The renewal then fails with ErrNotHolder, and we look the holder up below.
 		if err := c.renew(ctx, c.loop, res); !errors.Is(err, client.ErrNotHolder) {
 			return c.loop, err
 		}
@@ -86,7 +88,7 @@ func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string
 func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) error {
 	leases := perKey(res)
 	answers := make([]*boardpb.Result, len(leases))
-	// One after another, the heartbeats of a far caller would take longer than confirmWithin.
+	// Send the heartbeats concurrently. Over a slow link, one after another would take longer than confirmWithin.
 	if err := concurrent.Each(len(leases), heartbeatsAtOnce, func(i int) (err error) {
 		answers[i], err = send(inprocess.Patient(ctx), c.board, loop, "", heartbeat(leases[i].Key, leases[i].Generation, nil))
 		return err
@@ -101,7 +103,7 @@ func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) err
 	return nil
 }
 
-// cover claims confirmed keys again, because only then do the loop's keepalives renew them. One
+// cover claims the keys of a confirmed grant again, because only then do the loop's keepalives renew their leases. One
 // transaction could confirm and claim at once, but hooks would take it for a write of the caller.
 func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) error {
 	leases, op := perKey(res), &boardpb.Claim{}
@@ -115,7 +117,9 @@ func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) err
 	res.Ended = append(res.Ended, now.Ended...)
 	lost := now.Outcome != boardpb.Outcome_OUTCOME_OK
 	for i, one := range perKey(now) {
-		if one.Generation != leases[i].Generation { // the lease ended just now, and a retry would not find this new one
+		// A new generation means that the lease ended just now, and that our claim has begun another.
+		// A retry of the request would not find that one, so give it back.
+		if one.Generation != leases[i].Generation {
 			lost = true
 			c.giveBack(ctx, c.handle(loop, one))
 		}

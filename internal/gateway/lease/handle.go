@@ -15,7 +15,7 @@ import (
 )
 
 // Handle names one grant of one key. It is no credential: the board accepts it only from the
-// principal that owns the loop.
+// principal that owns the loop, which is the session on the board that holds the lease.
 type Handle struct {
 	Incarnation string
 	Loop        string
@@ -23,7 +23,8 @@ type Handle struct {
 	Generation  uint64
 }
 
-// handleSyntax is a constant: the key with ~ for /, the generation, and the two ids with a checksum.
+// handleSyntax is a constant: the three parts of a handle's text. They are the key with ~ in place of /, the
+// generation, and the ids of the incarnation and the loop together with a checksum.
 var handleSyntax = lazyregexp.New(`^([\w.~-]{1,256})\.([1-9]\d{0,19})\.([a-z2-7]{29})$`)
 
 // idEncoding is a constant: base32 in lower case.
@@ -33,7 +34,7 @@ var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadd
 // copying mistake from being reported as a lost lease.
 func (h Handle) String() string {
 	name := fmt.Sprintf("%s.%d.", strings.ReplaceAll(h.Key, "/", "~"), h.Generation)
-	// Ids that no board has issued give a handle that Parse refuses.
+	// The error is ignored, because a malformed id only leads to a handle that Parse refuses.
 	ids, _ := hex.DecodeString(strings.TrimPrefix(h.Incarnation, "b-") + strings.TrimPrefix(h.Loop, "l-"))
 	return sealed(name, ids)
 }

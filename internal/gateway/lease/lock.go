@@ -30,13 +30,15 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 	if err := checkWait(req.WaitMs); err != nil {
 		return nil, nil, err
 	}
-	who.Bound = who.board() // it learns the incarnation
+	who.Bound = who.board() // keep one handle of the board, which learns the board's incarnation from the answers
 	op := &boardpb.LockPaths{Paths: workpath.Composed(req.Paths), DurationMs: req.TTLMs, WaitMs: req.WaitMs}
 	if req.For != nil {
 		who.Loop, op.ForClaim = req.For.Loop, req.For.Ref()
 	}
 	_, res, err := ls.acquire(ctx, who, Request{WaitMs: req.WaitMs}, op)
-	if req.For != nil && loopGone(err) { // the caller never opened that loop, so it is told what became of its claim
+	// The caller knows its claim, but not the loop (the session on the board) that held it. So if that loop has
+	// ended, we answer with the refusal of a heartbeat, which says what became of the claim.
+	if req.For != nil && loopGone(err) {
 		_, lost := ls.Heartbeat(ctx, who, *req.For, nil)
 		err = cmp.Or(lost, err)
 	}
@@ -44,7 +46,9 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 		return nil, nil, err
 	}
 	if res.Outcome != boardpb.Outcome_OUTCOME_OK {
-		if len(res.Locks) == 0 { // what was in the way has gone since, and the next step must still be that of a lock
+		// If the locks that were in the way have ended since, the answer lists none. The field then shows that
+		// the answer is about a lock, so that the caller still gets the advice for locks.
+		if len(res.Locks) == 0 {
 			res.Field = cmp.Or(res.Field, "lock")
 		}
 		return nil, res, nil
@@ -58,7 +62,8 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 	return h, res, nil
 }
 
-// acceptLocks proves that a grant which may be old still lives, and gives it its full duration.
+// acceptLocks checks a grant of locks that was replayed or waited for, and so may be old. It makes sure that
+// the locks are still held, and renews them for their full duration.
 func (c *claim) acceptLocks(ctx context.Context, res *boardpb.Result) error {
 	if !res.Replayed && c.WaitMs == 0 {
 		return ctx.Err()
@@ -77,7 +82,8 @@ func (c *claim) acceptLocks(ctx context.Context, res *boardpb.Result) error {
 	return ctx.Err()
 }
 
-// giveBackLocks takes back a grant that nobody was told of. A lock that another call of the loop has taken too stays.
+// giveBackLocks takes back a grant that nobody was told of. If another call in the same loop has taken one of the locks
+// too, that lock stays.
 func (c *claim) giveBackLocks(ctx context.Context, granted *boardpb.Result) {
 	if granted.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
 		return
@@ -141,7 +147,7 @@ func heldLocks(ctx context.Context, b *client.Board, h LockHandle) (locks []*boa
 	return locks, err
 }
 
-// heartbeatLocks renews locks, writes their new expiries into them, and returns what else their loop has lost.
+// heartbeatLocks renews locks, writes their new expiries into them, and returns the other leases that their loop has lost.
 func (ls *Loops) heartbeatLocks(ctx context.Context, who Caller, incarnation string, locks []*boardpb.PathLock) (ended []*boardpb.Ended, err error) {
 	for part := range slices.Chunk(locks, heartbeatsAtOnce) {
 		answers, failures := make([]*boardpb.Result, len(part)), make([]error, len(part))
@@ -163,7 +169,8 @@ func (ls *Loops) heartbeatLocks(ctx context.Context, who Caller, incarnation str
 	return ended, nil
 }
 
-// whyLost refuses a grant of which only some paths are left, with the cause if the board still knows it.
+// whyLost returns the refusal for a grant that has lost some of its paths. left is the number of paths that
+// remain. The refusal names the cause if the board still knows it.
 func whyLost(ctx context.Context, b *client.Board, h LockHandle, left int) error {
 	endings, _, err := b.Endings(ctx, []string{h.Loop}, client.ReadOptions{})
 	if err != nil && !errors.Is(err, client.ErrNotFound) {

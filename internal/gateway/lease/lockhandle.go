@@ -17,7 +17,8 @@ import (
 // apart the locks of one loop.
 const pathHashBytes = 5
 
-// LockHandle names one grant of paths. The paths may be far too long for a URL, so they are looked up in the loop.
+// LockHandle names the locks that one request was granted. Their paths may be far too long for a URL, so the handle
+// leaves them out, and we look them up among the leases of the loop (the session on the board) that holds them.
 // Like a Handle, it is no credential.
 type LockHandle struct {
 	Incarnation string
@@ -26,12 +27,12 @@ type LockHandle struct {
 	Count       int // of the paths
 
 	// pathHashes has a hash of the path and generation of each lock, because a loop that locks a path
-	// again keeps its older generation. A private loop holds nothing older, so its handle has no
+	// again keeps that lock's older generation. A loop that was opened for one request holds nothing older, so its handle has no
 	// hashes, and stands for the locks of exactly this generation.
 	pathHashes []byte
 }
 
-// lockHandleSyntax is a constant: the generation, the count, and the two ids and the path hashes
+// lockHandleSyntax is a constant: the generation, the count, and the ids of incarnation and loop and the path hashes
 // with a checksum. The colon keeps it apart from the handle of a claim.
 var lockHandleSyntax = lazyregexp.New(`^lock:([1-9]\d{0,19})\.([1-9]\d{0,2})\.([a-z2-7]{29,})$`)
 

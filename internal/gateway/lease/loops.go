@@ -16,15 +16,16 @@ import (
 )
 
 const (
-	// AgentTTL is how long an agent may be silent before its loop forgets which files it has seen.
+	// AgentTTL is how long an agent may be silent before its loop (its session on the board) forgets which files it has seen.
 	// Its leases have their own durations.
 	AgentTTL = 30 * time.Minute
-	// privateTTL is short because a board has room for 100,000 live loops.
+	// A private loop is opened for one claim of a caller that has no loop. privateTTL is how long it may be
+	// silent, which is short because a board has room for only 100,000 live loops.
 	privateTTL = 6 * time.Second
 
 	renewEvery = time.Second
-	maxCached  = 4096 // callers
-	maxSpares  = 64   // of one caller
+	maxCached  = 4096 // callers in the cache
+	maxSpares  = 64   // spare loops of one caller
 )
 
 // Caller says who asks. Its loop is Loop if that is set, or else the loop of Agent.
@@ -48,7 +49,7 @@ func (c Caller) board() *client.Board {
 	return c.Client.BoardOf(c.Board, "")
 }
 
-// boardOf is the incarnation of the board that granted a lease.
+// boardOf returns the board, tied to the incarnation that granted the lease h.
 func (c Caller) boardOf(h Handle) *client.Board {
 	if c.Bound != nil && c.Bound.Incarnation() == h.Incarnation {
 		return c.Bound
@@ -99,7 +100,7 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	}
 	change(entry)
 	if known || entry.agentLoop == "" && len(entry.spares) == 0 {
-		return // names that the board has not accepted take no room
+		return // the entry is cached already, or has no loop; so a name that the board has refused takes no room
 	}
 	if ls.cache == nil || len(ls.cache) >= maxCached {
 		ls.cache = map[cacheKey]*cached{}
@@ -143,7 +144,7 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 	}
 	var id string
 	ls.update(who, func(c *cached) {
-		if who.Process == nil || proto.Equal(who.Process, c.process) { // a new process opens the loop again, to name itself
+		if who.Process == nil || proto.Equal(who.Process, c.process) { // a different process opens the loop again, so that the board learns of it
 			id = c.agentLoop
 		}
 	})
@@ -163,8 +164,8 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 	return err
 }
 
-// useAndRenew renews beside the call, so that the two can share a commit. It reports whether the
-// call was refused because the loop has ended.
+// useAndRenew calls use. If a renewal of the loop is due, it sends that concurrently, so that the two can share a
+// commit. It reports whether the call was refused because the loop has ended.
 func (ls *Loops) useAndRenew(ctx context.Context, who Caller, loop *client.Loop, use func(*client.Loop) error) (ended bool, err error) {
 	var renewal sync.WaitGroup
 	defer renewal.Wait()
@@ -178,12 +179,12 @@ func (ls *Loops) useAndRenew(ctx context.Context, who Caller, loop *client.Loop,
 	return hasEnded(loop) || loopGone(err), err
 }
 
-// renew does not fail the call beside it: the next call tries again, and the board reports a lease
+// renew sends a keepalive for the agent's loop. It returns no error: the next call tries again, and the board reports a lease
 // that was lost meanwhile.
 func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 	loop := who.board().AttachLoop(id)
 	_, err := loop.Keepalive(ctx)
-	if err == nil && hasEnded(loop) { // another node may have opened its successor, which holds leases
+	if err == nil && hasEnded(loop) { // another node may have opened a new loop for the agent, whose leases need renewing
 		if loop, err = openAgentLoop(ctx, who); err == nil {
 			ls.update(who, func(c *cached) { c.agentLoop, c.process = loop.ID(), who.Process })
 			_, err = loop.Keepalive(ctx)
@@ -195,7 +196,7 @@ func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 }
 
 // withPrivate calls use with a loop that holds nothing and that nobody else uses. opened says that
-// the loop is new, and no spare. use reports whether it is certain that the loop still holds
+// the loop was just opened, and not taken from the spares. use reports whether it is certain that the loop still holds
 // nothing.
 func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop string, opened bool) (empty bool, err error)) error {
 	var id string

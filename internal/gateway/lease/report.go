@@ -19,7 +19,8 @@ type Report struct {
 	Log  string
 }
 
-// SendReports stores reports in one commit, and returns an answer for each.
+// SendReports stores reports in one commit, and returns an answer for each. logsOff says that the board
+// is set to store no output.
 func SendReports(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
 	attempts, err := placeLogs(ctx, b, reports, false)
 	if err != nil {
@@ -29,7 +30,7 @@ func SendReports(ctx context.Context, b *client.Board, reports []Report) (result
 	if err != nil {
 		return nil, false, err
 	}
-	refusals := res.Results // in the order of the reports
+	refusals := res.Results // the board lists only the refused reports, in their order
 	for _, a := range attempts {
 		answer := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Key, Generation: a.Generation}
 		if len(refusals) > 0 && refusals[0].Key == a.Key && refusals[0].Generation == a.Generation {

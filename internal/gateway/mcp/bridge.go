@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// waitAfterEOF lets a piped claim take what is ready, and still ends before a host kills the process.
+	// waitAfterEOF is how long calls may go on waiting after the input has ended. It is long enough for a claim that was
+	// piped in to take a ready item, and short enough to end before the host (the MCP client) kills the process.
 	waitAfterEOF = time.Second
-	// giveBackWithin is longer than an election.
+	// giveBackWithin limits the release of the agent's leases at exit. It is longer than an election takes.
 	giveBackWithin = 8 * time.Second
 )
 
@@ -31,7 +32,7 @@ const (
 type Bridge struct {
 	Client   client.Config
 	Board    string
-	Agent    string // shares its loop with HTTP callers of that name; "": a loop of its own
+	Agent    string // the agent shares its loop (its session on the board) with HTTP callers of this name; "": it has its own
 	Toolsets string
 	Version  string
 
@@ -81,7 +82,8 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		}
 	}
 	b.Client.OnEnded = s.keeper.ended
-	b.Client.NoLeader = cmp.Or(b.Client.Timeout, client.DefaultConfig().Timeout) // a refusal costs a model more than a slow election
+	// Wait for a leader for the whole timeout, because a refusal costs a model more than a slow election does.
+	b.Client.NoLeader = cmp.Or(b.Client.Timeout, client.DefaultConfig().Timeout)
 	c, err := client.Dial(b.Client)
 	if err != nil {
 		return err

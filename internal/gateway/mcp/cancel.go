@@ -17,7 +17,7 @@ import (
 const headerSessionID = "Mcp-Session-Id"
 
 // openWaits are the calls that wait or search at this node. Up to protocol 2025-11-25 a client cancels a call with a
-// notification in another request, and may leave the first one open. The SDK serves each request alone, so
+// notification in another request, and may leave the call's own request open. The SDK serves each request alone, so
 // it would drop the notification, and the call would go on to claim an item for nobody.
 type openWaits struct {
 	mu    sync.Mutex
@@ -49,7 +49,8 @@ func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session)
 	isToolCall := m.Method == "tools/call" && isRequestID(m.ID)
 	switch {
 	case m.Method == "initialize":
-		// All clients number their calls alike. The ID only tells theirs apart, and no node remembers it.
+		// All clients number their calls alike, so we give each client a session ID. It only serves to tell
+		// the calls of different clients apart, and no node remembers it.
 		w.Header().Set(headerSessionID, rand.Text())
 	case m.Method == "notifications/cancelled" && isRequestID(m.Params.RequestID):
 		id.request = m.Params.RequestID
@@ -103,7 +104,7 @@ func (o *openWaits) add(id callID, cancel context.CancelFunc) (remove func()) {
 }
 
 // cancel ends every wait with an ID. There are several only if clients share a name and send no session
-// ID. One of them then has to ask again, which is better than an item that is held for nobody.
+// ID. One of them then has to ask again, which is better than claiming an item for a client that has left.
 func (o *openWaits) cancel(id callID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"raftboard/internal/gateway/toolset"
 )
 
-// hookTool is what a Claude Code hook of the type mcp_tool calls. It thereby runs in the agent's own session, with its
-// credentials, loop and news. No list shows it, so no model can call it.
+// hookTool is what a Claude Code hook of the type mcp_tool calls. The hook thereby runs in the agent's own session,
+// with the agent's credentials, leases and news. The list of tools leaves this tool out, so no model can call it.
 const hookTool = "claude_code_hook"
 
 // noticeWithin limits a hook call that fetches the notice of changed files. It ends before Claude

@@ -14,7 +14,7 @@ import (
 func (b Bridge) ServeFailure(ctx context.Context, cause string, in io.Reader, out io.Writer) error {
 	catalog := toolset.NewCatalog()
 	set, err := catalog.Select(b.Toolsets)
-	if err != nil { // that may be the cause
+	if err != nil { // the list of toolsets may itself be the bad setting, so fall back to the default tools
 		set, _ = catalog.Select("")
 	}
 	text := "raftboard is not connected, and none of its tools works in this session. " +

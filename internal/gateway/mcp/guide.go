@@ -50,7 +50,8 @@ func (g *guided) forget(id guideID) {
 	delete(g.lastCall, id)
 }
 
-// firstCall notes a call, and returns a way to take that back if the call begins the session.
+// firstCall notes a call. If it is the session's first, firstCall returns a function that forgets the call
+// again. Otherwise it returns nil. s.guided is nil in a bridge, which has only one session.
 func (s *session) firstCall() (undo func()) {
 	switch {
 	case s.guided == nil && !s.hadGuide.Swap(true):
@@ -78,7 +79,7 @@ func (s *session) itemInstructions(settings *boardpb.BoardSettings) string {
 }
 
 // addGuide puts the guide into a session's first answer, since many hosts show a model few of a server's
-// instructions or none. It waits for an answer for which the board can be described.
+// instructions or none. If the board's settings cannot be read now, a later answer gets the guide.
 func (s *session) addGuide(ctx context.Context, seen *client.Observation, set toolset.Set) {
 	if ctx.Err() != nil || seen.Outcome == "unavailable" {
 		return
@@ -93,7 +94,7 @@ func (s *session) addGuide(ctx context.Context, seen *client.Observation, set to
 		return
 	}
 	end := strings.LastIndexByte(seen.Text, '\n')
-	if end < 0 || !strings.HasPrefix(seen.Text[end:], "\nNews: ") { // the line of news stays the last one
+	if end < 0 || !strings.HasPrefix(seen.Text[end:], "\nNews: ") { // the guide goes at the end, unless the last line is news
 		end = len(seen.Text)
 	}
 	if guide := strings.TrimSpace(s.guide(settings, set)); guide != "" {

@@ -48,15 +48,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.guided, s.guideID = &h.guided, guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
 	defer h.waits.register(w, r, s)()
-	// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
+	// The SDK gets a context that is never cancelled, because it would send an empty answer when the node shuts down.
+	// Instead, s.endCalls ends the tool call, and the model is told why.
 	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))
 }
 
-// answerWriter flushes only keepalives, which are comments. The server sends no progress, so an event
-// ends its stream, and the whole answer can leave in one write instead of two.
+// answerWriter flushes only keepalives, which are comment lines of the event stream. The server sends no progress
+// events, so its one event is the answer and ends the stream. Without a flush, that answer leaves in one write instead
+// of two.
 type answerWriter struct {
 	http.ResponseWriter
-	comment bool
+	comment bool // the last write was a comment line
 }
 
 func (w *answerWriter) Write(p []byte) (int, error) {
@@ -71,7 +73,8 @@ func (w *answerWriter) FlushError() error {
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
-// boardName is a constant: what may stand in the instructions. The board checks the name more closely.
+// boardName is a constant: the board names that are safe to put into a model's instructions. The board checks the name
+// more closely.
 var boardName = lazyregexp.New(`^[\w.-]{0,64}$`)
 
 func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {

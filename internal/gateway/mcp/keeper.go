@@ -86,7 +86,7 @@ func (k *keeper) Finished(key string, generation uint64) {
 
 // called notes that the agent has called a tool. If the agent has no live loop, the next keepalive
 // finds or opens one, so that others see the agent, and so that the leases which a shared loop had
-// before this process are renewed. This waits for a call because hosts also start bridges that no
+// before this process are renewed. We do not do this at start-up, because hosts also start bridges that no
 // agent uses.
 func (k *keeper) called() {
 	k.mu.Lock()
@@ -143,7 +143,7 @@ func (k *keeper) ended(e client.Ended) {
 	}
 }
 
-// run sends keepalives until ctx ends, three in the time of the shortest lease.
+// run sends keepalives until ctx ends, three within the duration of the shortest lease.
 func (k *keeper) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		k.mu.Lock()
@@ -169,8 +169,10 @@ func (k *keeper) renew(ctx context.Context) {
 	}
 	k.due = time.Now().Add(max(interval, shortestPause))
 	loops, joins := slices.Collect(maps.Keys(k.loops)), k.joins
+	// An agent that a worker started uses the worker's loop. Unless the agent holds leases of its own, we leave
+	// that loop to the worker to renew, so that the item becomes free again if the worker dies.
 	if k.joins = false; k.agent.Item != nil && len(k.held) == 0 {
-		loops = nil // the worker renews its loop, and the item must be free again if the worker dies
+		loops = nil
 	}
 	k.mu.Unlock()
 
@@ -228,7 +230,7 @@ func (k *keeper) followSharedLoop(ctx context.Context) {
 	k.renewWithin(next)
 }
 
-// dropLoop counts all that an ended loop held as lost. The caller holds the lock.
+// dropLoop forgets a loop that has ended, and reports each of its leases as lost. The caller holds the lock.
 func (k *keeper) dropLoop(id string) {
 	delete(k.loops, id)
 	for key, g := range k.held {
@@ -269,7 +271,7 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 		return err
 	}
 	var releases errgroup.Group
-	releases.SetLimit(256) // so that a far bridge empties a full loop within giveBackWithin
+	releases.SetLimit(256) // enough to release all leases of a full loop within giveBackWithin, even over a slow link
 	for _, l := range status.Leases {
 		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // another process's lease, or a lock that ends with its item
 			continue

@@ -39,6 +39,7 @@ func readWith(catalog *toolset.Catalog, tool string) sdk.ResourceHandler {
 			input, _ = json.Marshal(map[string]string{"key": key}) // strings always encode
 		}
 		seen := sessionOf(ctx).call(ctx, catalog, tool, input)
+		// With these outcomes, an answer that has no reference to a version means that the key does not exist.
 		switch seen.Outcome {
 		case "ok", "not_found", "bad_key", "undeclared_namespace":
 			if isKey && seen.Ref == "" {

@@ -16,8 +16,9 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
-// describeWithin keeps a dead cluster from using up the ten seconds in which a host wants the tools listed.
-// A bridge that has reached a node by then waits as long again, because the nodes may be far away.
+// describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten
+// seconds, and a dead cluster must not use those up. A bridge that has reached a node by then waits as long again,
+// because the nodes may be far away.
 const describeWithin = 2 * time.Second
 
 // A session is the caller behind a request. The context carries it, so that all callers share one server.
@@ -47,7 +48,8 @@ func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*
 func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
 	ctx, cancel := s.during(ctx, name, input)
 	defer cancel()
-	seen, _ := s.agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { // it fails only if this does
+	// WithNews returns an error only if the function below does, and that one never does.
+	seen, _ := s.agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) {
 		seen := s.call(ctx, catalog, name, input)
 		if s.keeper != nil && name == "bb_claim" && seen.Outcome == "timeout" {
 			seen.Text += s.keeper.stillHeld(ctx)
@@ -57,7 +59,7 @@ func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name str
 	return seen
 }
 
-// during is the context of one call, which also ends with the session.
+// during returns the context of one call, which also ends with the session.
 func (s *session) during(ctx context.Context, name string, input []byte) (context.Context, context.CancelFunc) {
 	end := s.endCalls
 	if s.endWaits != nil && toolset.Waits(name, input) {
@@ -118,13 +120,13 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 			}
 			seen := s.answer(ctx, catalog, t.Name, req.Params.Arguments)
 			s.addGuide(ctx, seen, set)
-			// Some hosts show structured content in place of the text, which would drop the tags that quote
+			// The result has no structured content. Some hosts would show that in place of the text, and so drop the tags that quote
 			// other agents.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
 		})
 	}
 	addResources(server, catalog)
-	// Some hosts ignore a server's instructions.
+	// Some hosts ignore a server's instructions, so we offer them as a prompt too.
 	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
 		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
 			s := sessionOf(ctx)

@@ -16,16 +16,16 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// maxLine holds the largest value, even if every byte of it is escaped.
+// maxLine is large enough for a message with the largest value of a key, even if every byte of that value is escaped.
 const maxLine = 8 << 20
 
 // stdio carries one JSON-RPC message a line. The SDK's own transport drops unsent answers at the end
-// of the input, and ends at the first bad line. This one answers both.
+// of the input, and ends at the first bad line. This transport sends those answers, and answers a bad line with an error.
 type stdio struct {
 	in       *bufio.Reader
 	atEOF    func()
 	messages chan jsonrpc.Message // closed once the input has ended and every call is answered
-	readErr  error                // set before that
+	readErr  error                // set before messages is closed
 	closed   context.Context
 	close    context.CancelFunc
 
@@ -43,7 +43,7 @@ func newStdio(in io.Reader, out io.Writer, atEOF func()) *stdio {
 }
 
 func (s *stdio) Connect(context.Context) (sdk.Connection, error) {
-	go s.readAll() // Close cannot interrupt a read of standard input
+	go s.readAll() // nobody waits for this goroutine, because Close cannot interrupt a read of standard input
 	return s, nil
 }
 
@@ -122,6 +122,7 @@ func (s *stdio) decode(line []byte) jsonrpc.Message {
 	return nil
 }
 
+// track notes which calls await an answer. It adds a new call, removes a cancelled one, and ignores other messages.
 func (s *stdio) track(message jsonrpc.Message) {
 	request, is := message.(*jsonrpc.Request)
 	var cancelled sdk.CancelledParams

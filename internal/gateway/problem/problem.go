@@ -21,7 +21,7 @@ func WriteStatus(w http.ResponseWriter, status int, r *boardpb.Result) {
 	WriteFor(w, nextstep.Call{}, status, r)
 }
 
-// WriteFor is WriteStatus with a next step that fits the call.
+// WriteFor is like WriteStatus, and fits the member next_step, which tells the caller what to do, to the refused call.
 func WriteFor(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result) {
 	WriteWith(w, call, status, r, nil)
 }
@@ -75,10 +75,11 @@ func titled(status int, members jsonform.Object) jsonform.Object {
 func reworded(call nextstep.Call, r *boardpb.Result) (*boardpb.Result, string) {
 	r = proto.CloneOf(r)
 	step := nextstep.Of(call, r)
-	// The board refuses a duration without a hint. The gateway gives one when it refuses that name itself.
+	// When the board refuses the value of duration_ms, it gives no hint. When the gateway refuses duration_ms as
+	// an unknown name, it gives one. So the missing hint tells the two apart.
 	outOfRange := r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "duration_ms" && r.Hint == ""
 	r.Hint = step.HTTP()
-	if outOfRange { // every request calls it ttl_ms
+	if outOfRange { // HTTP requests call this field ttl_ms
 		r.Field, r.Message, r.Hint = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1), "leave it out for the default"
 	}
 	return r, step.Name

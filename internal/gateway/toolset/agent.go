@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// Agent is who calls a tool. Its leases belong to a loop, which is a session on the board. If it
+// Agent is who calls a tool. Its leases belong to a loop, which is a session on the board. If its Caller
 // names neither a loop nor an agent, each claim gets a loop of its own, and calls that depend on
 // earlier views of a file are refused.
 type Agent struct {
@@ -43,7 +43,8 @@ type Keeper interface {
 	Finished(key string, generation uint64)
 }
 
-// board returns a fresh handle unless the caller bound one, so that a board which was made anew does not refuse the call.
+// board returns the caller's handle of the board, or else a fresh one. We keep no handle between calls,
+// because a board that was restored or created again would refuse the old handle.
 func (a *Agent) board() *client.Board {
 	if a.Bound != nil {
 		return a.Bound
@@ -53,7 +54,8 @@ func (a *Agent) board() *client.Board {
 
 func (a *Agent) hasLoop() bool { return a.Loop != "" || a.Agent != "" }
 
-// atOnce is how many independent calls a tool makes at a time. Inside a node they would only compete for the caller's rate limit.
+// atOnce is how many independent calls a tool makes at a time. An agent without a Keeper is served inside
+// a node, where concurrent calls would only compete for the caller's rate limit.
 func (a *Agent) atOnce() int {
 	if a.Keeper == nil {
 		return 1
@@ -74,7 +76,7 @@ func (a *Agent) principal(ctx context.Context) (string, error) {
 	return cmp.Or(actor.GetActingFor(), actor.GetPrincipal()), err
 }
 
-// startPrincipal asks for the principal beside other calls.
+// startPrincipal looks the principal up in the background, and returns a function that waits for the result.
 func (a *Agent) startPrincipal(ctx context.Context) func() (string, error) {
 	var name string
 	wait := concurrent.Start(func() (err error) { name, err = a.principal(ctx); return err })
@@ -145,7 +147,7 @@ func (a *Agent) granted(h lease.Handle, r *boardpb.Result) string {
 
 const keptAlive = "renewed for you while this session lasts"
 
-// keeps reports whether the keeper renews the leases of a loop. A countdown would then mislead the
+// keeps reports whether the keeper renews the leases of a loop. If so, showing the time that is left would mislead the
 // model.
 func (a *Agent) keeps(ctx context.Context, loop string) (kept bool) {
 	return a.Keeper != nil && a.inLoop(ctx, func(own *client.Loop) error {
@@ -154,7 +156,7 @@ func (a *Agent) keeps(ctx context.Context, loop string) (kept bool) {
 	}) == nil && kept
 }
 
-// lasts completes the sentence "the lease" for one that was just renewed.
+// lasts says how long a lease lasts that was just renewed. Its text follows the words "The lease".
 func (a *Agent) lasts(ctx context.Context, h lease.Handle, r *boardpb.Result) string {
 	if a.keeps(ctx, h.Loop) {
 		return "is " + keptAlive

@@ -22,7 +22,7 @@ import (
 // fileListBytes is about the most that an answer spends on naming the files of its items.
 const fileListBytes = 4 << 10
 
-// readTool is the Go client's bb_read with the argument file.
+// readTool returns the Go client's tool bb_read, extended by the argument "file", which reads an attached file.
 func readTool(d tooldef.Def) Tool {
 	const file = `"file":{"type":"string","description":"read this attached text file of the key instead, by bytes; * lists its files"},`
 	schema := bytes.Replace(d.Schema, []byte(`"trace":`), []byte(file+`"trace":`), 1)
@@ -35,7 +35,7 @@ func readTool(d tooldef.Def) Tool {
 			if in.File != "" {
 				return readFile(ctx, a.board(), in)
 			}
-			input, _ = json.Marshal(in) // without a blank file, which the client would refuse
+			input, _ = json.Marshal(in) // this drops an empty argument "file", which the client would refuse
 			return useClientTool(ctx, a, d, input)
 		}}
 }
@@ -58,7 +58,7 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 	}
 	row := found.Rows[0]
 	i := slices.IndexFunc(row.Attachments, func(f *boardpb.Attachment) bool { return f.Name == in.File })
-	if i < 0 { // the model has seen only the escaped name
+	if i < 0 { // we show names to the model escaped, so try that form too
 		i = slices.IndexFunc(row.Attachments, func(f *boardpb.Attachment) bool { return fence.Line(f.Name) == in.File })
 	}
 	switch {
@@ -74,12 +74,13 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 	seen, err := readText(ctx, b, row, row.Attachments[i], in)
 	if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Code == boardpb.Code_CODE_ATTACHMENT_LOST {
 		r := refused.Result
-		r.Message, r.Reason = "the store has lost this file", r.Message // the message has the file's name, and only a reason is quoted
+		// The message has the file's name, which another agent chose. It moves to Reason, which the model sees as quoted text.
+		r.Message, r.Reason = "the store has lost this file", r.Message
 	}
 	return seen, err
 }
 
-// readText shows a page of a file. It fetches only that page and the start, which tells the encoding.
+// readText shows a page of a file. It fetches only that page, and the start of the file to find out the encoding.
 func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, file *boardpb.Attachment, in readInput) (*client.Observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
@@ -145,7 +146,8 @@ func fileRows(files []*boardpb.Attachment, room int) (rows lines) {
 	return rows
 }
 
-// fileLines lists the files below an item, for the caller to quote. It returns "" if there are none.
+// fileLines returns the lines that list the files of the version ref. The caller must mark them as quoted text.
+// It returns "" if there are none.
 func fileLines(ref string, files []*boardpb.Attachment, room int) string {
 	if len(files) == 0 {
 		return ""

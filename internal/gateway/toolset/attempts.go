@@ -21,7 +21,8 @@ import (
 // counts summed over all attempts.
 const logBytes, attemptBytes, sumsBytes = 8 << 10, 1200, 500
 
-// showLog is bb_claims with log. It lists the attempts at an item, and shows the end of what one of them printed.
+// showLog answers a call of bb_claims with the argument log. It lists the attempts at an item, and shows the end of
+// what one of them printed.
 func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
 	if in.Wait > 0 || in.Since != "" {
 		return nil, badInput("log shows what an item has printed so far, so it takes neither wait nor since")
@@ -102,7 +103,7 @@ func startWithin(text string, room int) string {
 	}
 }
 
-// describeAttempt is one line, which the caller quotes.
+// describeAttempt describes an attempt in one line. The line has text from a job, so the caller must mark it as quoted text.
 func describeAttempt(attempt *wirepb.AttemptRow) string {
 	return startWithin(attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt)), attemptBytes)
 }
@@ -116,7 +117,7 @@ func describeSums(queue *wirepb.QueueAnswer) (out lines) {
 	return out
 }
 
-// runningAttempts reads what the held ones among the first page of items do, by key.
+// runningAttempts reads the current attempt of each held item on the first page of items. It returns them by the item's key.
 func (a *Agent) runningAttempts(ctx context.Context, b *client.Board, in claimsInput, items []*wirepb.ItemResult) (map[string]*wirepb.AttemptRow, error) {
 	var patterns []string
 	for _, item := range items[:min(len(items), pageRows)] {
@@ -140,7 +141,8 @@ func (a *Agent) runningAttempts(ctx context.Context, b *client.Board, in claimsI
 	return running, err
 }
 
-// reportProgress renews the lease first, which also tells a model that has lost it to stop.
+// reportProgress stores a line about the progress of an attempt. It renews the lease first. If the model has
+// lost the lease, the refusal of that renewal tells it to stop.
 func reportProgress(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (*client.Observation, error) {
 	if len(in.Content) > boardpb.MaxProgressBytes {
 		return nil, badInput("progress is one line of at most %d bytes; the action save stores partial work", boardpb.MaxProgressBytes)

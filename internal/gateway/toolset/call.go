@@ -16,13 +16,13 @@ import (
 	"raftboard/internal/model/tooldef"
 )
 
-// MaxWait caps every wait, because several hosts cut a call after a minute.
+// MaxWait caps every wait, because several hosts (the programs that run a model) cut a call off after a minute.
 const MaxWait = 45 * time.Second
 
-// Call runs a tool of any set. As with client.Board.UseTool, a refusal that the model can act on is
+// Call runs any tool of the catalog. As with client.Board.UseTool, a refusal that the model can act on is
 // an Observation, and the error is for the host.
 func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte) (*client.Observation, error) {
-	// Only the one write of a call may carry the caller's idempotency key.
+	// Remove the caller's idempotency key from the context. Only one write of a call may carry it, and that write adds it itself.
 	ctx = modeltext.WithFace(client.WithIdempotencyKey(partway.Track(ctx), ""), modeltext.Tools)
 	if len(input) == 0 || string(input) == "null" {
 		input = []byte("{}")
@@ -52,7 +52,8 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 	return seen, err
 }
 
-// forHost reports a refusal that is about the cluster, the credential or the request's identity.
+// forHost reports whether a refusal is one that the model cannot act on. Such a refusal is about the cluster,
+// the credential, the idempotency key, or the caller's loop (its session on the board).
 func forHost(r *boardpb.Result) bool {
 	switch r.Code {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_INTERNAL, boardpb.Code_CODE_UNAUTHENTICATED,
@@ -79,7 +80,7 @@ func Explain(name string, err error) *client.Observation {
 }
 
 // Failed reports whether a call was refused. An empty queue, a wait that ends and a phase that is still at work
-// are ordinary answers, because some hosts tell a model to correct every call that fails.
+// do not count as failures, because some hosts tell a model to correct every call that fails.
 func Failed(name string, seen *client.Observation) bool {
 	phaseAtWork := name == "phase_read" && seen.Outcome == "not_ready"
 	return seen.Outcome != "ok" && seen.Outcome != "timeout" && !phaseAtWork
@@ -88,7 +89,7 @@ func Failed(name string, seen *client.Observation) bool {
 // Waits reports whether a call asks to wait for others.
 func Waits(name string, input []byte) bool {
 	var in struct{ Wait json.RawMessage }
-	meant, _, _ := tooldef.Translate(name, input) // a bad input is refused at once
+	meant, _, _ := tooldef.Translate(name, input) // the error does not matter: a bad input is refused at once, and so does not wait
 	return meant == "mem_wait" || json.Unmarshal(input, &in) == nil && !tooldef.Blank(in.Wait)
 }
 

@@ -22,8 +22,8 @@ type Tool struct {
 	client.Tool
 	Effect Effect `json:"-"`
 
-	surface boardpb.Surface
-	toolset toolsets // 0: a default tool
+	surface boardpb.Surface // the feature of a board that the tool needs
+	toolset toolsets        // 0: a default tool
 	run     func(context.Context, *Agent, []byte) (*client.Observation, error)
 
 	withoutItems *Tool // what a board without leases offers in its place
@@ -35,7 +35,8 @@ type Catalog struct{ tools []Tool }
 // NewCatalog builds the tools and their schemas.
 func NewCatalog() *Catalog {
 	shared := clientTools(tooldef.All(MaxWait))
-	search := len(shared) - 1 // it goes to the end, so that the released tools keep their places in the list
+	// The last shared tool is bb_search. It goes to the very end, so that the tools of earlier releases keep their places.
+	search := len(shared) - 1
 	return &Catalog{slices.Concat(shared[:search],
 		on(boardpb.Surface_SURFACE_KV, viewTool()),
 		on(boardpb.Surface_SURFACE_LEASE, claimTool(), finishTool(), claimsTool(), postTool(), steerTool(), lockTool()),
@@ -83,7 +84,7 @@ type Set struct {
 func (c *Catalog) Select(names string) (Set, error) {
 	set := Set{catalog: c}
 	for name := range strings.SplitSeq(names, ",") {
-		// A toolset brings those whose tools its answers name.
+		// Some toolsets include another, because their answers tell the model to call its tools.
 		bits, known := map[string]toolsets{"": 0, "default": 0, "phases": phases, "supervisor": supervisor | phases, "transcript": transcript,
 			"moderator": moderator | transcript, "memory": memory, "all": phases | supervisor | transcript | moderator | memory}[strings.TrimSpace(name)]
 		if set.chosen |= bits; !known {
@@ -106,7 +107,7 @@ func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
 		}
 	}
 	return slices.DeleteFunc(tools, func(t Tool) bool {
-		// A board without keys offers no bb_ tool for messages either, and leaves those to the toolset transcript.
+		// A board without keys does not offer the default tools for messages either. There, messages need the toolset "transcript".
 		needsKeys := t.surface == boardpb.Surface_SURFACE_TRANSCRIPT && t.toolset == 0
 		without := settings.GetWithout()
 		turnedOff := slices.Contains(without, t.surface) || needsKeys && slices.Contains(without, boardpb.Surface_SURFACE_KV)

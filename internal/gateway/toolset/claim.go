@@ -39,20 +39,23 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	if a.Item != nil {
 		return ownItem(ctx, a, in)
 	}
+	// A Keeper renews the leases of the agent's loop (its session on the board). The empty call of inLoop
+	// tells the Keeper which loop that is, which it must know even if nothing is granted.
 	if a.Keeper == nil {
 		in.TTL = cmp.Or(in.TTL, unattendedTTL)
-	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil { // the keeper must know the loop even if nothing is granted
+	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil {
 		return nil, err
 	}
 	req := lease.Request{Next: in.Next, Key: in.Key, Keys: in.Keys, TTLMs: in.TTL.orDefault(), WaitMs: in.Wait.wait().Milliseconds()}
-	if in.Next != "" { // as with a worker, an item that crashes its agents is parked too
+	if in.Next != "" { // limit the attempts as a worker does, so that an item which crashes its agents gets parked
 		var err error
 		if req.MaxAttempts, err = a.attemptLimit(ctx, in.Next); err != nil {
 			return nil, err
 		}
 	}
 	grants, res, err := a.take(ctx, req)
-	// The cluster is below feature level 3, or was when the first try arrived. Then only bb_finish keeps the limit.
+	// A cluster below feature level 3 refuses a limit on attempts. If it was below that level at an earlier try, the
+	// idempotency key now seems reused. In both cases, claim without the limit. Only bb_finish then enforces it.
 	if req.MaxAttempts > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
 		req.MaxAttempts = 0
 		grants, res, err = a.Loops.Claim(ctx, a.Caller, req)

@@ -98,7 +98,8 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	return ok("%s", slices.Concat(out, team, after))
 }
 
-// limitedToKeys recognizes the one refusal that a narrower pattern avoids. A credential for other boards has the same code and field.
+// limitedToKeys reports whether a read was refused because the credential reaches only some keys, so that a narrower
+// pattern would help. A credential for other boards is refused with the same code and field, so we rule that case out.
 func limitedToKeys(err error) bool {
 	e, is := errors.AsType[*client.Error](err)
 	if !is || e.Result.Code != boardpb.Code_CODE_FORBIDDEN {
@@ -146,7 +147,8 @@ func heldBack(pattern, why string) string {
 	return "the queue " + pattern + " " + budgettext.HeldBack(why)
 }
 
-// warnOfBudget names a spent budget. No tool raises one, because it is there to limit the agents.
+// warnOfBudget warns that a queue's budget is spent. It refers the model to its user: no tool can raise
+// a budget, because budgets are there to limit the agents.
 func warnOfBudget(rule *boardpb.QueueRule) (out lines) {
 	if s := rule.StoppingBudget(); s != nil {
 		out.add("The queue %s has %s, so its items do not start. Ask your user to raise that budget.", rule.Pattern, budgettext.Spent(s))
@@ -186,8 +188,9 @@ func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string
 	}
 }
 
-// ownLeases lists the agent's handles, however many items others hold. It leaves out those of other
-// sessions under the same principal, which the model would take for its own work. held is the first page of everybody's items.
+// ownLeases lists the agent's leases, however many items others hold. It leaves out the leases of other loops, that is, other
+// sessions under the same principal, which the model would take for its own work. held is the first page of
+// everybody's held items, and more says that further pages exist.
 func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, principal func() (string, error),
 	held []*wirepb.LeaseRow, more bool) (out lines, err error) {
 	me, err := principal()
@@ -201,7 +204,7 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	loop := a.Loop
 	onlyNamed := a.Loop == "" && a.Agent != "" // the loop must be looked up by the agent's name
 	if len(rows) > 0 && err == nil && onlyNamed {
-		// A remembered loop may have ended, and only a write would show that.
+		// The cached loop of that name may have ended. Only a write shows that, so send a keepalive.
 		err = a.inLoop(ctx, func(l *client.Loop) error {
 			loop = l.ID()
 			_, err := l.Keepalive(ctx)
@@ -211,7 +214,9 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	for _, row := range rows {
 		if l := row.Lease; loop == "" || l.Loop == loop {
 			out.add("you hold %s (generation %d), lease: %s", l.Key, l.Generation, lease.HandleOf(b, l))
-			if a.Item == nil { // other sessions of this name must not be told to stop
+			// Once an item's Git changes are offered for merging, offeredText tells the agent to stop. That is meant
+			// only for the agent that a worker started for the item, and not for other sessions of the same name.
+			if a.Item == nil {
 				continue
 			}
 			if offered, err := a.hasOffered(ctx, row); err != nil {

@@ -20,20 +20,21 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// checkLocksWithin outlasts an election, and ends before Claude Code gives up on the hook without telling the model.
+// checkLocksWithin limits the check for locks before an edit. It is longer than an election takes. It is shorter
+// than the time after which Claude Code gives up on the hook, which it does without telling the model.
 const checkLocksWithin = 6 * time.Second
 
 // HookEvent is what the hook needs of an event of Claude Code. The rest holds the user's prompts and tool results.
 type HookEvent struct {
 	Name     string
-	Top      string // of the work tree, if the hook's configuration names it
+	Top      string // the top of the Git work tree, if the hook's configuration names it
 	subagent bool
 	dir      string
-	file     string // that a tool is about to change
+	file     string // the file that a tool is about to change
 }
 
-// ParseHookEvent reads an event as Claude Code sends it, or with the path taken out of tool_input, as a hook of the
-// type mcp_tool passes it. The Name is empty if this is no event.
+// ParseHookEvent reads an event of Claude Code. The path of an edit is normally inside tool_input, but a hook of the
+// type mcp_tool passes it at the top level. The Name is empty if body is not an event.
 func ParseHookEvent(body []byte) HookEvent {
 	type paths struct {
 		File     string `json:"file_path"`
@@ -64,7 +65,7 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	if e.Edits() {
 		return a.guardEdit(ctx, e), nil
 	}
-	// A notice is given once, so it must not go to an agent that stops, or to a subagent.
+	// The board gives each notice only once, so a notice must not go to an agent that is stopping, or to a subagent.
 	if e.subagent || !slices.Contains([]string{"UserPromptSubmit", "PostToolBatch", "PostToolUse"}, e.Name) {
 		return jsonform.Object{}, nil
 	}
@@ -72,7 +73,9 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	defer stopEarly()
 	limited, next, stop := timeoutPerCall(ctx)
 	defer stop()
-	if a.Listener == nil { // a node ends its own calls in time, and a notice that commits during an election must not be lost
+	// An agent without a Listener is served inside a node, which limits the time of its calls itself. We add no
+	// limit there, because a notice that commits during an election must not be lost.
+	if a.Listener == nil {
 		limited = ctx
 	}
 	var notice string
@@ -108,7 +111,7 @@ func (a *Agent) guardEdit(ctx context.Context, e HookEvent) jsonform.Object {
 		return e.Unchecked(HookTrouble(err))
 	case lock != nil:
 		holder := lock.Holder
-		if me, _ := a.principal(ctx); holder == me { // without it the name is still true
+		if me, _ := a.principal(ctx); holder == me { // if this lookup fails, the plain name is still true
 			holder = "Another session of " + holder
 		}
 		if lock.Item != "" {
@@ -127,7 +130,7 @@ func (e HookEvent) Unchecked(cause string) jsonform.Object {
 	return append(e.answer("additionalContext", warning+" Before you edit more, call bb_lock for your files."), jsonform.Obj("systemMessage", warning)...)
 }
 
-// HookTrouble names a failure of the hook in one word, which holds nobody's text.
+// HookTrouble names a failure of the hook in one word. That word has no text from an agent, so it is safe to show unquoted.
 func HookTrouble(err error) string {
 	if refused, is := errors.AsType[*client.Error](err); is {
 		return modeltext.Outcome(refused.Result)
@@ -150,7 +153,8 @@ func (a *Agent) fileOf(e HookEvent) string {
 	return filepath.Join(cmp.Or(e.dir, a.Dir), e.file)
 }
 
-// pathToWaitFor is the locked path, unless bb_lock would take that for another file in the agent's subdirectory.
+// pathToWaitFor returns the path that the model should give to bb_lock. That is usually the locked path. But if the agent
+// works in a subdirectory, bb_lock could resolve that path to another file, and then the edited file's own path is returned.
 func (a *Agent) pathToWaitFor(e HookEvent, locked string) string {
 	if a.Dir == "" || slices.Contains(workpath.Names(a.Dir, locked), locked) {
 		return locked
@@ -186,7 +190,8 @@ func cutFolder(file, folder string) (below string, found bool) {
 	return strings.CutPrefix(file, folder)
 }
 
-// lockOfOthers finds a lock that covers one of the paths and is held by another loop, or by another name if the agent has no loop.
+// lockOfOthers finds a lock that covers one of the paths and is held by another loop (another session on the board).
+// If the agent has no loop, it looks for a lock that is held under another name.
 func (a *Agent) lockOfOthers(ctx context.Context, paths []string) (found *boardpb.PathLock, err error) {
 	outsideTree := !slices.ContainsFunc(paths, func(p string) bool { return !path.IsAbs(p) && !filepath.IsAbs(p) })
 	look := func(q *wirepb.LocksQuery) error {
@@ -205,11 +210,13 @@ func (a *Agent) lockOfOthers(ctx context.Context, paths []string) (found *boardp
 			opened = true
 			err := look(&wirepb.LocksQuery{ExceptLoop: loop.ID()})
 			if found != nil && a.Loop == "" {
-				// The remembered loop may have ended, and the lock may be its successor's. Only a write shows that.
+				// The agent's cached loop may have ended, and the lock may belong to the agent's new loop. Only a write
+				// shows that a loop has ended, and inLoop then repeats this function with the new one.
 				_, _ = loop.Keepalive(ctx)
 			}
 			return err
 		})
+		// Go on without a loop only if none could be opened, because the agent may not have one or the board is closed.
 		if opened || !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrStopping) {
 			return found, err
 		}

@@ -48,7 +48,8 @@ func useClientTool(ctx context.Context, a *Agent, d tooldef.Def, input []byte) (
 	return WithAdvice(name, seen), err
 }
 
-// WithAdvice names the next call where the client only says what is wrong with an input.
+// WithAdvice rewords the Go client's refusal of a bad input. The client says only what is wrong, and
+// WithAdvice adds which tool to call next.
 func WithAdvice(name string, seen *client.Observation) *client.Observation {
 	if seen != nil && seen.Outcome == "bad_request" && !strings.HasPrefix(seen.Text, seen.Outcome) {
 		return Explain(name, badInput("%s", seen.Text))
@@ -56,7 +57,8 @@ func WithAdvice(name string, seen *client.Observation) *client.Observation {
 	return seen
 }
 
-// asHolder lets a caller without a loop write under its claim, whose loop only the board knows. The
+// asHolder prepares a write under a claim, which must be sent in the loop (the session) that holds the claim. If the caller
+// names no loop, asHolder asks the board which loop that is, and returns a copy of the agent that uses it. The
 // board still checks the principal and the generation.
 func (a *Agent) asHolder(ctx context.Context, schema, input []byte) (*Agent, error) {
 	var in struct {

@@ -14,17 +14,18 @@ import (
 
 // The depth of an item counts the triggers that led to it. A cycle of triggers ends only if each
 // write inherits the depth of the item that its writer works on. The board usually finds that item
-// among the leases of the writer's loop. Two kinds of writes must name the item themselves: posts
-// and steering, which run outside the loop, and the writes of a worker's agent, which may come
+// among the leases of the writer's loop (its session on the board). Two kinds of writes must name the item themselves: posts
+// and bb_steer, which run outside the loop, and the writes of an agent that a worker started, which may come
 // after bb_finish.
 //
 // An item of depth 0 is named only with client.InJob, because a cluster below feature level 4 would
 // refuse client.UnderItem.
 
-// depthSample is how many items of a loop are looked at, as on the board.
+// depthSample is how many of a loop's items we look at to find the least depth. The board uses the same limit.
 const depthSample = 16
 
-// Depths spares a bridge the reads that find the depth of its work. It suits only an agent whose loop nobody else claims in.
+// Depths remembers whether an agent's items have a depth, which saves a bridge (the MCP server beside one agent) from
+// reading that each time. It is correct only if no other process claims items in the agent's loop.
 type Depths struct {
 	claimed  atomic.Bool // the agent has got an item
 	deep     atomic.Bool // triggers have led to an item that the agent got
@@ -48,6 +49,8 @@ func (a *Agent) underItem(ctx context.Context, tool string, input json.RawMessag
 	}
 	mayBeDeep := a.Depths == nil || a.Depths.deep.Load()
 	var key string
+	// The first case is an agent that a worker started, whose item is known. In the second case we ask the
+	// board which items the agent holds, because the call may need the key or the depth of one.
 	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
 	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
 		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
@@ -135,7 +138,8 @@ func (a *Agent) depthOf(ctx context.Context, item *boardpb.Lease) (uint32, error
 	return max(input.Entries[0].Depth, item.Lineage.GetDepth()), nil
 }
 
-// unlessUnreadable lets a write go on if its loop or item is gone or hidden, because no retry would find the depth.
+// unlessUnreadable returns err, unless it says that a loop or an item is gone or hidden. The write then goes on
+// without a depth, because no retry would find one.
 func unlessUnreadable(err error) error {
 	switch client.CodeOf(err) {
 	case boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_COMPACTED, boardpb.Code_CODE_LOOP_ENDED, boardpb.Code_CODE_FORBIDDEN,

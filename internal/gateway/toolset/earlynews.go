@@ -15,7 +15,7 @@ import (
 // is under way. That early read sees all that happened before the call began. It marks nothing as
 // read, so it can be dropped and made again after the call.
 
-// earlyNewsSlack covers the time that a write takes longer than a read.
+// earlyNewsSlack is added to the time for which an early read stays valid, because a write takes longer than a read.
 const earlyNewsSlack = 100 * time.Millisecond
 
 // newsRead is an answer of the board that the agent has not been told yet.
@@ -48,13 +48,14 @@ func (a *Agent) startNewsFor(ctx context.Context, name string, input []byte) (_ 
 	if mayEndLeases || name != "bb_claim" && Waits(name, input) {
 		return noEarlyNews, func() {}
 	}
-	// These can take an item that was sent back, or write over a change of the plan.
+	// These tools can make news untrue: they can take an item that was sent back, or write over a change of the plan.
 	return a.startNews(ctx, slices.Contains([]string{"bb_claim", "bb_finish", "bb_write", "bb_append"}, name))
 }
 
 // startNews begins the read. mayOutdate says that the call can make fresh news untrue.
 func (a *Agent) startNews(ctx context.Context, mayOutdate bool) (_ earlyNews, stop func()) {
-	if a.Listener.positions().AfterRev == nil { // no bridge, or its first call, which is about to open the loop
+	// Do not read early outside a bridge, or in a bridge's first call, which has yet to open the agent's loop (its session).
+	if a.Listener.positions().AfterRev == nil {
 		return noEarlyNews, func() {}
 	}
 	ctx, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))

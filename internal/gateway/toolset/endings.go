@@ -74,7 +74,7 @@ type endings struct {
 	cursors []endingsCursor // for each item, the position just after it
 	next    endingsCursor   // the position after the page
 	more    bool            // further items may have ended
-	running bool            // an item could still end before the page was read
+	running bool            // just before the page was read, some item could still end
 }
 
 func (e *endings) add(item *wirepb.ItemResult, behind endingsCursor) {
@@ -95,7 +95,7 @@ type endingsReader struct {
 	kinds []boardpb.Kind
 }
 
-// showEndings is bb_claims with since. It shows each ending once, and can wait for the next.
+// showEndings answers a call of bb_claims with the argument since. It shows each ending once, and can wait for the next.
 func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
 	r := endingsReader{b: a.board(), in: in}
 	for kind, status := range endingStatuses {
@@ -195,7 +195,7 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 	items = slices.DeleteFunc(items, func(item *wirepb.ItemResult) bool {
 		return !slices.ContainsFunc(r.kinds, func(kind boardpb.Kind) bool { return endingStatuses[kind] == item.Status })
 	})
-	endedLater := map[string]bool{} // the events will bring these
+	endedLater := map[string]bool{} // the items that ended after the first call, which addLater will add
 	if len(items) > 0 && err == nil {
 		var events []*boardpb.Event
 		events, _, err = r.events(ctx, new(page.next), math.MaxInt)
@@ -252,7 +252,7 @@ func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit int)
 	if at.sub == wholeRev {
 		opts.FromRev++
 	}
-	ctx, cancel := context.WithTimeout(ctx, MaxWait) // a watch would outlast any outage
+	ctx, cancel := context.WithTimeout(ctx, MaxWait) // without a limit, a watch would keep trying through any outage
 	defer cancel()
 	watch, err := r.in.watch(ctx, r.b, opts)
 	if err != nil {

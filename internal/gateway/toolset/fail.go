@@ -36,7 +36,8 @@ func (a *Agent) item(ctx context.Context, key string) (*wirepb.LeaseRow, error) 
 func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *boardpb.Result, text string, err error) {
 	op := &boardpb.Fail{Reason: in.Content, RetryAfterMs: in.RetryAfter.millis(), Park: in.Action == "park"}
 	row, err := a.item(ctx, h.Key)
-	if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) { // the write explains any other refusal better
+	// Stop only for an outage. After any other error, the refusal of the Fail command below explains more.
+	if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) {
 		return nil, "", err
 	}
 	l := row.GetLease()
@@ -45,9 +46,11 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 		if err := a.applyAttemptLimit(ctx, l, op); err != nil {
 			return nil, "", err
 		}
+	// The call has an idempotency key, and this attempt has already failed, so the call is a retry. We cannot
+	// rebuild the first try's command, which depended on the held item, so we answer without sending one.
 	case a.Key != "" && slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool {
 		return p.Generation == h.Generation && p.Loop == h.Loop && p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED
-	}): // a retry, which could not rebuild the first command
+	}):
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, describeFailure(h.Key, row), nil
 	}
 	res, err = a.Loops.Fail(ctx, a.Caller, h, op)
@@ -58,7 +61,7 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 	if err != nil {
 		return nil, "", err
 	}
-	row, _ = a.item(ctx, h.Key) // without it the answer only says less
+	row, _ = a.item(ctx, h.Key) // if this read fails, the answer only says less
 	return res, describeFailure(h.Key, row), nil
 }
 
@@ -89,7 +92,7 @@ func (a *Agent) retriesForATime(ctx context.Context, l *boardpb.Lease) (bool, er
 	}
 	holder, _, err := a.board().LoopStatus(ctx, l.Loop, client.ReadOptions{})
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrLoopEnded) {
-		return false, nil // the write explains those better
+		return false, nil // go on, because the refusal of the Fail command will explain these errors better
 	}
 	return holder.GetLoop().GetProcess().GetPolicy().GetRetryForMs() > 0, err
 }

@@ -34,6 +34,8 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 	if err != nil {
 		return nil, err
 	}
+	// No second count is needed if there are no feeders, or if we have looked for the agent's item before. Nor is it
+	// needed for an agent that a worker started, whose item the context already names.
 	if w.last = queue; queue.Feeders.GetAwaited() == 0 || w.ownRead || a.Item != nil {
 		return queue, nil
 	}
@@ -44,6 +46,7 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 	feeds := func(l *boardpb.Lease) bool {
 		return slices.ContainsFunc(queue.Feeders.Patterns, func(pattern string) bool { return keyset.Match(pattern, l.Key) })
 	}
+	// Take the held item that is a feeder, or else the first one.
 	w.own = held[max(0, slices.IndexFunc(held, feeds))].Key
 	return w.count(ctx, a, b, awaited)
 }

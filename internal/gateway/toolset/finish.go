@@ -36,7 +36,7 @@ type finishInput struct {
 	TTL                    seconds
 }
 
-// check refuses text that the action would drop.
+// check refuses arguments that the action would ignore, and a missing content that it needs.
 func (in finishInput) check() error {
 	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
 	needsContent := about || in.Action == "save" || in.contentIsRemark()
@@ -118,7 +118,8 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	return &client.Observation{Outcome: "ok", Text: text, Ref: res.ResultRef, Version: res.Version}, nil
 }
 
-// ErrLeftToWorker is wrapped by an error of Agent.Outputs if the worker has the result, and will try to store the files.
+// ErrLeftToWorker says that the files could not be stored now, but that the worker has the result and will keep trying.
+// An error of Agent.Outputs may wrap it.
 var ErrLeftToWorker = errors.New("the worker takes over")
 
 // outputsRefused tells the model that its files could not be attached. It quotes the cause, which
@@ -147,8 +148,8 @@ func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64, 
 		}
 		text += " without a delay, which this cluster supports only with the action fail"
 	}
-	// The attempt of a worker's agent counts. The worker starts the next agent at once, and would
-	// otherwise do so for ever.
+	// A release normally refunds the attempt, but not for an agent that a worker started. The worker starts the next agent
+	// at once, and would otherwise do so for ever.
 	res, err = a.Loops.Release(ctx, a.Caller, h, a.Item == nil)
 	return res, text, err
 }
@@ -169,7 +170,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 		}
 	}
 	res, err := store(a.Caller, key)
-	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // the item's key is too long to go inside another
+	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // partialKey made too long a key, so use the item's own
 		who := a.Caller
 		who.Key = subkey.Next(who.Key)
 		res, err = store(who, h.Key)

@@ -29,7 +29,8 @@ func oneOf(words ...string) string {
 	return `{"type":"string","enum":["` + strings.Join(words, `","`) + `"]}`
 }
 
-// define makes a tool whose input tooldef.Decode checks and stores in In. The first params are the required ones.
+// define makes a tool. A call checks its input against params, decodes it into an In, and passes that to run.
+// The argument required says how many of the params, from the first on, are required.
 func define[In any](name string, effect Effect, description string, required int, params []param,
 	run func(context.Context, *Agent, In) (*client.Observation, error)) Tool {
 	var names, properties []string

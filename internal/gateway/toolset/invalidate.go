@@ -36,7 +36,7 @@ func (in steerInput) checkInvalidation() error {
 		return badInput("invalidate takes 1 to %d refs in keys, such as findings/a@3, and no pattern", mostInvalidated)
 	case strings.TrimSpace(in.Note) == "":
 		return badInput("invalidate needs a note that tells others what is wrong")
-	case in.edits() || in.Status != "": // dependents may pass, because they are flagged anyway
+	case in.edits() || in.Status != "": // the argument dependents is tolerated, because records that cite these are flagged anyway
 		return badInput("invalidate takes only keys and note")
 	}
 	return nil
@@ -67,8 +67,8 @@ func invalidate(ctx context.Context, a *Agent, in steerInput) (_ *client.Observa
 	return ok("%s\nIf you know what is right, record it with bb_append. Do not cite what is invalidated, or yours is flagged too.", out)
 }
 
-// exactRef takes a bare key only if it has one version. The board would take the newest, which the model may never
-// have seen, and no invalidation can be undone.
+// exactRef turns a key into a reference of the form KEY@VERSION. It accepts a key without a version only if the key has
+// just one. The board would take the newest, which the model may never have seen, and no invalidation can be undone.
 func (a *Agent) exactRef(ctx context.Context, key string) (string, error) {
 	if strings.ContainsAny(key, "@:") {
 		return key, nil
@@ -84,7 +84,7 @@ func (a *Agent) exactRef(ctx context.Context, key string) (string, error) {
 // describeFlagged names the records that cite ref. The text holds only refs, so it needs no quoting.
 func (a *Agent) describeFlagged(ctx context.Context, ref string) string {
 	trace, _, err := a.board().Trace(ctx, ref, 0, 0, client.ReadOptions{})
-	if err != nil { // as for a token that reaches only some keys
+	if err != nil { // for example, the token may reach only some keys
 		return "Whatever cites it is now flagged, but could not be listed (" + word(client.CodeOf(err), "CODE_") + ")."
 	}
 	var flagged []string

@@ -81,7 +81,7 @@ func neededResults(ctx context.Context, b *client.Board, needs []*boardpb.Need) 
 func startOfResult(ctx context.Context, b *client.Board, need *boardpb.Need, bytes int) string {
 	row := "- " + need.Key + ": " + need.ResultRef
 	part, _, err := b.Content(ctx, &wirepb.ContentQuery{Key: need.ResultRef, LimitBytes: uint32(bytes)}, client.ReadOptions{})
-	if err != nil { // the agent may not need it, so this must not cost the item an attempt
+	if err != nil { // the agent may not need this result, so a failed read must not fail the attempt
 		return row + " could not be read (" + Explain("bb_read", err).Outcome + ")"
 	}
 	row += " by " + part.Author

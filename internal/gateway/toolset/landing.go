@@ -17,7 +17,7 @@ import (
 // model.
 
 // landingLines returns the lines that go below an item or an attempt, or "" for nil. The caller
-// quotes them. More room names more files.
+// marks them as quoted text. The larger room is, in bytes, the more files the lines name.
 func landingLines(l *wirepb.Landing, room int) string {
 	if l == nil {
 		return ""
@@ -48,7 +48,7 @@ func describeLandings(why *wirepb.WhyAnswer) (out lines) {
 
 // heldUpRemark returns a remark on items whose changes cannot land now, to go after the counts.
 // Such items only look delayed, so a lead agent would wait for them for ever. The remark is "" if
-// the node cannot tell, as an older one cannot.
+// the search fails, as it does on an older node.
 func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 	found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, client.ReadOptions{})
 	if len(found.GetRows()) == 0 {
@@ -60,7 +60,7 @@ func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
 
 // hasOffered tells whether a held item has offered its changes, and only waits for its agent to
-// stop. A node that reports a landing is new enough to answer the query.
+// stop. Without a landing in the row it does not ask, so it never sends the query to a node that is too old for it.
 func (a *Agent) hasOffered(ctx context.Context, row *wirepb.LeaseRow) (bool, error) {
 	if row.Landing == nil {
 		return false, nil

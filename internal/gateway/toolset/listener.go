@@ -10,18 +10,18 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxToldLosses bounds the lost leases that a Listener remembers having told. It needs them only
-// for seconds, until both the keeper and the board have reported the loss.
+// maxToldLosses bounds the lost leases that a Listener remembers having reported to the model. It needs them only
+// for seconds, until both the agent's Keeper and the board have reported the loss.
 const maxToldLosses = 4096
 
-// Listener remembers what one live session has been told. The board stores one pair of read positions for each name,
-// so without a Listener, only the first of several sessions that share a name hears of something.
-// The zero value is ready for use, and starts from the stored positions.
+// Listener remembers what one live session has been told. The board stores how far the news and the inbox have been
+// read, but only once for each name, so without a Listener, only the first of several sessions that share a name hears
+// of something. The zero value is ready for use, and starts from the stored positions.
 type Listener struct {
 	mu          sync.Mutex
-	incarnation string   // of the board to which the positions belong
-	rev         *uint64  // of the news; nil: not known yet
-	message     *uint64  // of the inbox; likewise
+	incarnation string   // identifies the board to which the positions belong
+	rev         *uint64  // the revision up to which the news is read; nil: not known yet
+	message     *uint64  // the message up to which the inbox is read; nil: not known yet
 	ahead       []uint64 // the messages after that position that were read; the slice is replaced and never changed
 	untold      map[leaseID]string
 	told        map[leaseID]bool
@@ -38,8 +38,8 @@ type loss struct {
 	why string
 }
 
-// Lost adds a loss to the next line of news. It is for those that the board may be unable to report, because the loop
-// has ended or the nodes are older. If the board reports it too, the model hears of it once.
+// Lost adds a loss to the next line of news. It is for losses that the board may be unable to report, because the
+// agent's session has ended or the nodes are older. If the board reports it too, the model hears of it once.
 func (l *Listener) Lost(key string, generation uint64, why string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,8 +103,8 @@ func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Re
 // mostReadAhead is how many messages a read of an inbox can leave out.
 const mostReadAhead = 64
 
-// read moves the position of the inbox, and notes messages that were read ahead of it. A session that has no
-// position yet takes both from the board with its first news, if the board has stored them.
+// read moves the position of the inbox, and notes messages that were read ahead of it. stored says that the board has
+// recorded the same. If so, a session that has no position yet does nothing here, because its first news brings both.
 func (l *Listener) read(through uint64, ahead []uint64, stored bool) {
 	if l == nil {
 		return

@@ -58,7 +58,7 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 	}
 	grant, res, err := a.Loops.Lock(ctx, a.Caller, req)
 	if err == nil && grant == nil && len(res.Locks) > 0 {
-		res.Reason = describeLocks(res.Locks).String() // the refusal quotes it
+		res.Reason = describeLocks(res.Locks).String() // the model sees Reason as quoted text in the refusal
 	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
@@ -76,7 +76,8 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 	return ok("%s", out)
 }
 
-// boardPaths spells the paths as other checkouts do, if the agent's files are on this machine.
+// boardPaths checks the paths. If the agent's files are on this machine, it rewrites each path to start at
+// the repository's top, so that agents in other checkouts lock the same file under the same name.
 func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
 	if len(in.Paths) == 0 || slices.Contains(in.Paths, "") {
 		return nil, badInput(`paths must name files or directories; "." is the whole working directory`)
@@ -90,7 +91,8 @@ func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
 			continue
 		}
 		paths = append(paths, workpath.Names(a.Dir, path)...)
-		// The board's answers show paths from the top. A model may have copied one, or may mean a new directory here.
+		// The board's answers show paths from the top. A model may have copied such a path, or may mean a new
+		// directory below its working directory. We cannot tell which, so we take both.
 		if other, found := workpath.OnlyFromTop(a.Dir, path); found {
 			paths = append(paths, workpath.Names(a.Dir, other)...)
 		}
@@ -109,7 +111,7 @@ func (a *Agent) hasFile(path string) bool {
 	return err == nil
 }
 
-// onlyItem is the item that the agent's loop holds, or nil if it holds none or several.
+// onlyItem returns the item that the agent's loop (its session on the board) holds, or nil if it holds none or several.
 func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
 	err = a.inLoop(ctx, func(loop *client.Loop) error {
 		status, _, err := loop.Board().LoopStatus(ctx, loop.ID(), client.ReadOptions{})
@@ -122,9 +124,11 @@ func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
 	return item, err
 }
 
-// keepLocks hands a grant to the keeper, and tells the model when it ends.
+// keepLocks returns the words that tell the model when its new locks end. It hands the locks that need
+// renewing to the agent's Keeper, if there is one.
 func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, item *lease.Handle) string {
-	// A path that the agent had locked before, for no item or another, outlasts this item.
+	// A lock for an item ends with that item, so drop those. A path that the agent had locked before, for no item
+	// or for another, outlasts this item.
 	if locks = slices.DeleteFunc(slices.Clone(locks), func(l *boardpb.PathLock) bool { return l.Item != "" }); len(locks) == 0 {
 		return fmt.Sprintf(" until your claim of %s ends. To give them back earlier, call bb_lock with unlock.", item.Key)
 	}

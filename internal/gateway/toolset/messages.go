@@ -22,7 +22,7 @@ const anInteger = `{"type":"integer","minimum":0}`
 const (
 	// inboxRows is the most messages in one answer.
 	inboxRows = 20
-	// mostAgents is the most rows that one read of who is there returns.
+	// mostAgents is the most agents that one call of Board.Who lists.
 	mostAgents = 1000
 )
 
@@ -84,7 +84,8 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 	return seen, nil
 }
 
-// absent lists the names that are certainly not on the board now, because the board accepts a mistyped one.
+// absent lists the names that are certainly not on the board now. The sender needs this warning, because the
+// board accepts a message to a mistyped name.
 func (a *Agent) absent(ctx context.Context, names []string) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == client.Human })
 	if len(names) == 0 {
@@ -114,7 +115,7 @@ func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Dura
 	return append(lines{"It was answered:", modeltext.Fence(text)}, a.markShown(ctx, answers.Rows[:whole])...)
 }
 
-// unread chooses the messages that this session has not read.
+// unread returns the options that select the messages which this session has not read.
 func (a *Agent) unread(ctx context.Context) client.InboxOptions {
 	at := a.newsOptions(ctx)
 	return client.InboxOptions{After: at.AfterMessage, ReadAhead: at.ReadAhead, Loop: at.Loop, Job: at.Job, HeldBy: at.HeldBy, Limit: inboxRows}
@@ -122,7 +123,7 @@ func (a *Agent) unread(ctx context.Context) client.InboxOptions {
 
 const notMarked = "The board did not mark these as read, so they will come again."
 
-// markShown marks messages as read that the agent was shown outside the order of its inbox, if they
+// markShown is for messages that the agent was shown outside the order of its inbox. It marks them as read if they
 // are for this agent.
 func (a *Agent) markShown(ctx context.Context, rows []*wirepb.ProjectRow) lines {
 	marks, err := readmarks.Mark(ctx, a.board(), a.unread(ctx), rows)
@@ -145,7 +146,8 @@ func (a *Agent) awaitInbox(ctx context.Context, opts client.InboxOptions) (*wire
 	return page, err
 }
 
-// markRead moves the session's position, and those of its name and items on the board.
+// markRead marks the messages up to through as read. It does so on the board, for the agent's name and items,
+// and in the session's Listener. With a Listener, a failure on the board is not an error.
 func (a *Agent) markRead(ctx context.Context, page *wirepb.InboxAnswer, through uint64) error {
 	_, err := a.board().MarkPageRead(ctx, page, through)
 	if a.Listener != nil {
@@ -261,7 +263,8 @@ const (
 	escapedSize = 6
 )
 
-// describeInbox shows as many whole messages as fit into an answer, the first from a byte on.
+// describeInbox shows as many whole messages as fit into an answer, and returns their number as whole.
+// The first message starts at the byte offset from.
 func describeInbox(rows []*wirepb.ProjectRow, from int) (text string, whole int) {
 	var out lines
 	room := messageBytes

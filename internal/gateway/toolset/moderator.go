@@ -46,7 +46,8 @@ func planDigest(ctx context.Context, a *Agent, in digestInput) (*client.Observat
 	where := repeated("desk %q", in.Desk) + repeated("thread %d", in.Thread)
 	skip := int(min(in.Skip, int64(len(plan.Text))))
 	text, kept, all := modeltext.FirstRows(modeltext.SkipRows(plan.Text, messageStart, skip), messageStart, len(plan.Text))
-	if text = withWayToTheRest(text); kept < all { // the hash vouches for all the messages, so it comes with the last of them
+	// The hash proves that the model has seen all the messages, so only the answer with the last of them gives it.
+	if text = withWayToTheRest(text); kept < all {
 		return ok("%s\nFor the rest, call msg_digest with %sskip %d", text, where, skip+kept)
 	}
 	due := "A summary is due."

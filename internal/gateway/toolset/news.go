@@ -19,12 +19,12 @@ import (
 // sources, results that were sent back, and changes of the plan. This file adds one line of news to
 // the answer of each tool, and ends a wait early when news comes.
 
-// newsCallTimeout is the longest that one call for news or a notice delays an answer. What it
+// newsCallTimeout is the longest that one request for news or a notice may delay an answer. News that the request
 // misses comes with the next answer.
 const newsCallTimeout = 3 * time.Second
 
-// timeoutPerCall returns a context that ends once newsCallTimeout has passed without a call of
-// next. A limit on all calls together would cut off a cluster that is only far away.
+// timeoutPerCall returns a context that ends after newsCallTimeout. Calling next starts that time again, so each request
+// gets the full time. A limit on all requests together would cut off a cluster that is only far away.
 func timeoutPerCall(ctx context.Context) (_ context.Context, next, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(newsCallTimeout, cancel)
@@ -54,7 +54,7 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	if seen.Outcome == "timeout" && newsCame(callCtx) {
 		seen.Text = strings.Replace(seen.Text, "timeout: ", "timeout: news ended the wait early; ", 1)
 	}
-	if seen.Outcome != "ok" || newsCame(callCtx) { // the cause may be newer than the early read
+	if seen.Outcome != "ok" || newsCame(callCtx) { // the cause may be newer than the news read during the call, so read again
 		early = noEarlyNews
 	}
 	if line := a.news(ctx, early); line != "" {
@@ -81,14 +81,14 @@ func (a *Agent) news(ctx context.Context, early earlyNews) string {
 	defer stop()
 	answer := a.takeNews(ctx, early(ctx), next)
 	next()
-	if a.Item != nil && answer != nil { // it can claim no other item, and the worker starts a new agent for those
+	if a.Item != nil && answer != nil { // a worker's agent cannot claim items that were sent back; the worker starts new agents for those
 		answer.SentBack, answer.MoreSentBack = nil, 0
 	}
 	a.nameOnlyClaimable(ctx, answer, next)
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 
-// takeNews reads the news unless it is given a read, and marks that news as told. It returns nil if
+// takeNews returns the news in read, or reads the news if read is nil, and marks that news as told. It returns nil if
 // the read fails.
 func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout func()) *wirepb.NewsAnswer {
 	for ; ; read = nil {
@@ -114,7 +114,7 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout fun
 		case a.Listener != nil: // the Listener has moved its own position, whatever the board answered
 		case errors.Is(err, client.ErrNotActive):
 			return nil
-		case keepsNoPosition(err): // every answer would repeat these for ever
+		case keepsNoPosition(err): // leave out the news that is told only once, or every answer would repeat it
 			return &wirepb.NewsAnswer{Unread: answer.Unread, Senders: answer.Senders, Lost: answer.Lost}
 		}
 		return answer
@@ -135,11 +135,12 @@ func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	return opts
 }
 
-// loopID is the agent's loop, or "" if it can have none. It opens the loop if need be, so that others see who is there.
+// loopID returns the id of the agent's loop (its session on the board), or "" if it can have none. It opens the
+// loop if need be, so that others see who is there.
 func (a *Agent) loopID(ctx context.Context) (id string) {
 	if a.hasLoop() {
 		reader := *a
-		reader.Renew = false // which would cost every read a commit
+		reader.Renew = false // renewing would cost every read a commit
 		_ = reader.inLoop(ctx, func(loop *client.Loop) error {
 			id = loop.ID()
 			return nil
@@ -154,7 +155,7 @@ func (a *Agent) stillLost(ctx context.Context, ended []*boardpb.Ended) (losses [
 		return nil
 	}
 	held := map[string]uint64{}
-	status, _, _ := a.board().LoopStatus(ctx, a.loopID(ctx), client.ReadOptions{}) // without it, every loss is told
+	status, _, _ := a.board().LoopStatus(ctx, a.loopID(ctx), client.ReadOptions{}) // if this read fails, every loss is told
 	for _, l := range status.GetLeases() {
 		held[l.Key] = l.Generation
 	}
@@ -166,12 +167,13 @@ func (a *Agent) stillLost(ctx context.Context, ended []*boardpb.Ended) (losses [
 	return losses
 }
 
-// interruptOnNews returns a context with the signal of lease.WithInterrupt. A node holds the read, so an idle agent need not poll.
+// interruptOnNews returns a context whose signal (see lease.WithInterrupt) fires when fresh news comes. The read
+// of the news waits at the node, so an idle agent need not poll.
 func (a *Agent) interruptOnNews(ctx context.Context) (_ context.Context, stop func()) {
 	signal := make(chan struct{})
 	listening, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))
 	if a.Renew && a.hasLoop() { // an agent that waits again and again, as for a person's answer, must keep its leases
-		_ = a.inLoop(listening, func(*client.Loop) error { return nil }) // the next wait tries again
+		_ = a.inLoop(listening, func(*client.Loop) error { return nil }) // inLoop renews them; if that fails, the next wait tries again
 	}
 	opts := a.newsOptions(listening)
 	opts.Wait = client.MaxNewsWait
@@ -194,7 +196,8 @@ func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
 		}
 	}
 	if answer.GetFresh() && a.Listener == nil {
-		// If the board stores no position for this caller, the same news would end each of its waits at once.
+		// This write only tests whether the board stores a read position for this caller. If it does not, the
+		// same news would end each of the caller's waits at once, so the news must not count.
 		_, err = b.MarkRead(ctx, 0, max(answer.AfterRev, 1))
 	}
 	return answer.GetFresh() && err == nil
@@ -221,7 +224,7 @@ func untilNews(ctx context.Context) (context.Context, context.CancelFunc) {
 func newsCame(ctx context.Context) bool { return concurrent.Closed(lease.Interrupt(ctx)) }
 
 // EndingOnNews prepares a call of mem_wait in a loop, so that fresh news ends it. The call must use the returned
-// context, which has its idempotency key, and stop must follow it.
+// context, which has its idempotency key, and the caller must call stop afterwards.
 func (a *Agent) EndingOnNews(ctx context.Context, loop *client.Loop) (_ context.Context, stop func()) {
 	if lease.Interrupt(ctx) == nil {
 		return ctx, func() {}
@@ -232,7 +235,8 @@ func (a *Agent) EndingOnNews(ctx context.Context, loop *client.Loop) (_ context.
 	}
 	answered := lease.CancelOnInterrupt(ctx, loop.Board(), loop.ID(), key)
 	return client.WithIdempotencyKey(ctx, key), func() {
-		if answered(); ctx.Err() == nil { // otherwise the client still uses the key to withdraw the wait
+		// If the context has ended, the client still uses the key to withdraw the wait, so the key stays reserved.
+		if answered(); ctx.Err() == nil {
 			release()
 		}
 	}

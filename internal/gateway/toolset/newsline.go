@@ -9,7 +9,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxNewsBytes bounds the line of news, so that an answer with it stays below what hosts cut.
+// maxNewsBytes bounds the line of news, so that an answer with it stays below the size at which MCP clients cut it off.
 const maxNewsBytes = 1024
 
 // newsLine words the news with as many keys as fit. answer may be nil.
@@ -21,7 +21,7 @@ func newsLine(answer *wirepb.NewsAnswer, losses []loss) string {
 	}
 }
 
-// wordNews puts the most urgent first, and names at most so many keys of each kind.
+// wordNews words the news, the most urgent first. named is the most keys that it lists for each kind of news.
 func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
 	sentences := describeLosses(losses, named)
 	if n := answer.GetUnread(); n > 0 {
@@ -61,7 +61,8 @@ func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
 	return "News: " + strings.Join(sentences, " ")
 }
 
-// describeLosses only counts locks, because a path is free text.
+// describeLosses words the lost leases and locks. It names the items but only counts the locks, because a
+// path is free text, and the line of news is not marked as quoted text.
 func describeLosses(losses []loss, named int) (sentences lines) {
 	var items []string
 	var locks uint64
@@ -85,7 +86,7 @@ func describeLosses(losses []loss, named int) (sentences lines) {
 	return sentences
 }
 
-// someOf lists at most limit names, and counts the rest together with more that are not given.
+// someOf lists at most limit names, and counts the rest. more is the number of further names that the slice lacks.
 func someOf(names []string, limit int, more uint64) string {
 	shown := min(len(names), limit)
 	text := strings.Join(names[:shown], ", ")

@@ -25,13 +25,15 @@ import (
 const (
 	// previewBytes is the least that an answer shows of each result or reason.
 	previewBytes = 200
-	// recountEvery keeps a busy queue from making each agent that waits count it without a pause.
+	// recountEvery is the least time between two counts of a queue during a wait. Without it, each waiting
+	// agent would count a busy queue non-stop.
 	recountEvery = 50 * time.Millisecond
 )
 
-// showOutcomes is bb_claims with keys or a wait. It waits until the items have ended, and shows how each one did.
+// showOutcomes answers a call of bb_claims with keys or a wait. It waits until the items have ended, and shows how each
+// one did.
 func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
-	if len(in.Keys) == 1 && isPattern(in.Keys[0]) && in.Pattern == "" { // as bb_steer takes it
+	if len(in.Keys) == 1 && isPattern(in.Keys[0]) && in.Pattern == "" { // accept one pattern in keys, as bb_steer does
 		in.Pattern, in.Keys = in.Keys[0], nil
 	}
 	if len(in.Keys) > 0 && in.Pattern != "" {
@@ -52,7 +54,7 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	}); err != nil {
 		return nil, err
 	}
-	// The count comes first, so that an answer which says that all have ended lacks no item.
+	// Check for running items before reading the results. Then an answer that says that all have ended has every result.
 	running, err := a.stillRunning(ctx, b, in, in.awaited())
 	if err != nil {
 		return nil, err
@@ -153,13 +155,15 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 
 // stillRunning finds the first awaited key or pattern with an item that can still end by itself,
 // and returns awaited from there on. It disregards that a queue is open, because the agent that
-// waits is usually the one that would post more. With the status held it returns none as soon as an
+// waits is usually the one that would post more. If the call asks for the status held, it returns nil as soon as an
 // item is held.
 func (a *Agent) stillRunning(ctx context.Context, b *client.Board, in claimsInput, awaited []string) (running []string, _ error) {
 	orHeld := in.Status == "held"
 	queues, failures := make([]*wirepb.QueueAnswer, len(awaited)), make([]error, len(awaited))
 	for i, read := 0, 0; i < len(awaited); i++ {
-		if i == read { // the first is read alone, because during a wait it is usually still running
+		// The queues before the index read have been fetched. Fetch the next batch when we get there. The first
+		// batch has only one queue, because during a wait the first one is usually still running.
+		if i == read {
 			read = min(i*a.atOnce()+1, i+a.atOnce(), len(awaited))
 			var reads sync.WaitGroup
 			for n := i; n < read; n++ {
@@ -196,7 +200,8 @@ func patternSummary(ctx context.Context, b *client.Board, in claimsInput) (strin
 	return summary, err
 }
 
-// patternOutcomes reads one more item than an answer lists, if there is one.
+// patternOutcomes reads the summary and the items of a pattern. It reads past the number of items that an
+// answer lists, so that the caller can tell whether more follow.
 func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
 	if summary, err = patternSummary(ctx, b, in); err != nil {
 		return "", nil, err
@@ -248,7 +253,7 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 
 // outcomeRows describes as many items as fit into an answer.
 func outcomeRows(items []*wirepb.ItemResult, running map[string]*wirepb.AttemptRow) (rows lines) {
-	share := max(previewBytes, pageBytes/escapedSize/max(1, len(items))) // a few results come whole
+	share := max(previewBytes, pageBytes/escapedSize/max(1, len(items))) // the bytes to show of each result: the fewer items, the more
 	for room := pageBytes; len(rows) < min(len(items), pageRows) && room > 0; {
 		item := items[len(rows)]
 		row := describeOutcome(item, share)
@@ -285,7 +290,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += blockedBy(item.BlockedBy)
 	}
-	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // the progress of a held one follows
+	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // a held item shows its progress below instead
 		line += " (" + attempttext.Counts(item.Sums) + ")"
 	}
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {

@@ -13,7 +13,7 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// nextStep ends the answer to an agent that has ended a lease.
+// nextStep returns the last sentence of the answer to an agent that has ended a lease.
 func (a *Agent) nextStep() string {
 	if a.Item != nil {
 		return "That was your only item, so you can stop."
@@ -64,7 +64,8 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 		h.Key, h.Generation, g.Attempt, h, quotedGrant(g, pageBytes)+files(), omitted, modeltext.ItemRules)
 }
 
-// grantOf reads what the claim of a held item answered. It lists at most a page of the prerequisites.
+// grantOf rebuilds, from reads alone, the grant with which the worker claimed the agent's item. It lists at most a page
+// of the prerequisites.
 func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant, error) {
 	b, h := a.board(), *a.Item
 	item, _, err := b.Get(ctx, h.Key, client.ReadOptions{})
@@ -80,7 +81,7 @@ func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant,
 	if err := concurrent.Each(len(r.Needs), a.atOnce(), func(i int) error {
 		need, err := a.item(ctx, record.Needs[i])
 		r.Needs[i] = &boardpb.Need{Key: record.Needs[i], ResultRef: need.GetLease().GetResultRef()}
-		if errors.Is(err, client.ErrForbidden) { // a token may reach the item, but not what it needs
+		if errors.Is(err, client.ErrForbidden) { // a token may be allowed to read the item, but not its prerequisites
 			return nil
 		}
 		return err

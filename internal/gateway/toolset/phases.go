@@ -190,7 +190,7 @@ func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observati
 	switch {
 	case in.Data != nil:
 		op.Patch = *in.Data
-	case len(in.DeleteKeys) > 0:
+	case len(in.DeleteKeys) > 0: // the write only deletes keys, so its patch stays empty
 	case in.Complete:
 		cmd.Op = &boardpb.Command_PhaseComplete{PhaseComplete: &boardpb.PhaseComplete{Phase: in.Phase, Generation: op.Generation, VersionRead: op.VersionRead}}
 	default:
@@ -214,7 +214,8 @@ func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observati
 	return seen, nil
 }
 
-// phaseConflict shows the current data, which phase_read hides from a writer who is not the owner.
+// phaseConflict words a conflict. It includes the phase's current data, because phase_read would hide that
+// from a writer who is not the owner.
 func phaseConflict(r *boardpb.Result) *client.Observation {
 	data := fence.JSON(r.Value)
 	if end := runeStart(data, pageBytes); end < len(data) {

@@ -77,7 +77,8 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 	if in.To != "" {
 		return a.postTo(ctx, in.To, items, slices.Sorted(maps.Keys(assignees)))
 	}
-	// The tool's checks run beside those of PostAll, and the reads for the warnings beside the write.
+	// Our checks run concurrently with those of PostAll, and CheckIndexes makes PostAll wait for ours before it
+	// writes. The reads for the warnings then run concurrently with the write.
 	var existing []string
 	checked := concurrent.Start(func() (err error) {
 		existing, err = a.checkItems(ctx, items)
@@ -132,7 +133,8 @@ func (a *Agent) warnOfAbsentAssignees(ctx context.Context, names []string) (out 
 	return out
 }
 
-// checkItems also refuses a key that stands for other work already. It returns the items that exist, with their statuses.
+// checkItems runs tryItems, and refuses an item whose key exists with another text. It returns the keys of the
+// items that exist with the same text, each with its status.
 func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing []string, err error) {
 	if err := a.tryItems(inprocess.Patient(ctx), items); err != nil {
 		return nil, err
@@ -142,7 +144,7 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 		keys[i] = item.Key
 	}
 	found, err := itemsByKey(ctx, a.board(), keys)
-	if errors.Is(err, client.ErrNotActive) { // an older node only counts them
+	if errors.Is(err, client.ErrNotActive) { // an older node cannot list the existing items, so the answer only counts them
 		return nil, nil
 	}
 	for i, item := range items {
@@ -166,7 +168,7 @@ func (a *Agent) tryItems(ctx context.Context, items []*boardpb.Item) error {
 	if len(items) <= itemsPerCommit && proto.Size(&boardpb.Enqueue{Items: items}) <= surelyOneCommit {
 		return nil
 	}
-	// Each key and name is tried for the first item that has it.
+	// Each key and each assignee is checked only once, with the first item that has it.
 	firstWithKey, firstWithName := map[string]int{}, map[string]int{}
 	for i, item := range slices.Backward(items) {
 		firstWithKey[item.Key], firstWithName[item.Assignee] = i, i
@@ -220,7 +222,7 @@ func (a *Agent) refusePost(ctx context.Context, err error, total int, posted cli
 // keysPerRead is the most keys that a read of results takes.
 const keysPerRead = 1000
 
-// itemsByKey reads those of some keys that are items.
+// itemsByKey reads the items with the given keys. It leaves out a key that is not an item.
 func itemsByKey(ctx context.Context, b *client.Board, keys []string) (map[string]*wirepb.ItemResult, error) {
 	found := map[string]*wirepb.ItemResult{}
 	read := func(pattern string, keys []string) error {

@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/network/inprocess"
 )
 
-// postTo is bb_post for items without keys.
+// postTo answers a call of bb_post that names a queue instead of keys. Each item gets a generated key in that queue.
 func (a *Agent) postTo(ctx context.Context, queue string, items []*boardpb.Item, assignees []string) (*client.Observation, error) {
 	keyed := client.WithIdempotencyKey(inprocess.Patient(ctx), a.Key)
 	keys, res, err := a.board().PostTo(keyed, queue, items, client.PostToOptions{})

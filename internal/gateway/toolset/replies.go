@@ -31,8 +31,9 @@ func (a *Agent) withItem(text string) string {
 	return text + "\n(asked while working on " + a.Item.Key + ")"
 }
 
-// quoteForeignParents shows what each reply answers, unless the loop sent that itself. An inbox also has the replies to
-// sessions of the name that have ended, and a model must not take their "yes" for its own.
+// quoteForeignParents adds to each reply the start of the message that it answers, unless the agent's own loop (its
+// session on the board) sent that message. An inbox also has the replies to ended sessions of the same name, and a
+// model must not take a "yes" to one of those for the answer to its own question.
 func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectRow, loop string) error {
 	return concurrent.Each(len(rows), a.atOnce(), func(i int) error {
 		row := rows[i]
@@ -45,7 +46,9 @@ func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectR
 		}
 		parent, whose := cited.GetRow().GetMessage(), ""
 		switch own := loop != "" && parent.GetLoop() == loop; {
-		case own && (a.Item == nil || parent.FromItem == nil): // a worker's loop outlasts its agents
+		// A worker runs one agent after another in the same loop. So for a worker's agent, a message that was
+		// sent during the work on an item may come from an earlier agent, and is quoted all the same.
+		case own && (a.Item == nil || parent.FromItem == nil):
 			return nil
 		case parent.GetFromItem() != nil:
 			whose = ", which was sent during the work on " + parent.FromItem.Key

@@ -28,7 +28,7 @@ func (a *Agent) nameOnlyClaimable(ctx context.Context, answer *wirepb.NewsAnswer
 	answer.MoreSentBack += uint32(len(items) - len(answer.SentBack))
 }
 
-// canClaim is also false if the board cannot be read.
+// canClaim reports whether the agent could claim the item now. It is false if the board cannot be read.
 func (a *Agent) canClaim(ctx context.Context, key string) bool {
 	free := &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}
 	page, _, _ := a.board().Leases(ctx, free, client.ReadOptions{})

@@ -42,7 +42,8 @@ type steerInput struct {
 	For                        *string
 }
 
-// check refuses what the action would drop. It lets empty values pass, with which some hosts fill every field.
+// check refuses arguments that the action would ignore. It lets empty values pass, because some MCP clients
+// make a model fill in every field.
 func (in steerInput) check() error {
 	switch {
 	case len(in.Keys) == 0 || slices.Contains(in.Keys, ""):
@@ -72,6 +73,7 @@ func (in steerInput) assigns() bool {
 
 func (in steerInput) withDependents() bool { return in.Dependents != nil && *in.Dependents }
 
+// ofQueue reports whether the action is about a whole queue, as pause is, rather than about items.
 func (in steerInput) ofQueue() bool {
 	return !slices.Contains([]string{"cancel", "retry", "edit"}, in.Action)
 }
@@ -149,9 +151,9 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 // changes returns the changes of an edit. It also lists their fields for the answer, because an
 // empty value clears a field.
 func (in steerInput) changes() (c client.Changes, fields []string, err error) {
-	// Some hosts make a model fill every field, and its empty values then mean nothing. Lists that were
-	// filled with [""] arrive here as absent. The sign is then that dependents is set, which no edit
-	// needs.
+	// Some MCP clients make a model fill every field. Its empty values must then not clear anything, so we drop them.
+	// We recognize such a call because priority, for, needs and after are all present. But lists that were
+	// filled with [""] arrive here as absent, so we also go by dependents being present, which no edit needs.
 	restFilled := in.Needs != nil && in.After != nil || in.Dependents != nil
 	if in.Priority != nil && in.For != nil && restFilled {
 		in.Needs, in.After = unless(!filled(in.Needs), in.Needs), unless(!filled(in.After), in.After)
@@ -183,7 +185,7 @@ func unless[T any](blank bool, value *T) *T {
 	return value
 }
 
-// describeSteering says what a cancel, a retry or an edit did besides, and what it left undone.
+// describeSteering says what a cancel, a retry or an edit did besides changing the selected items, and what it left undone.
 func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
 	if keys := n.OutdatedKeys(); n.Outdated > 0 && in.withDependents() {
 		out.add("The old result stays in the jobs that have waited for it: %s. If that matters, cancel them with bb_steer, and post them anew.",
@@ -272,7 +274,7 @@ func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observati
 		out.add("Workers do not get this note. To tell them something, call bb_send.")
 	}
 	if in.Action == "finish" || in.Action == "resume" {
-		rules, _, _ := a.board().Rules(ctx, op.Pattern, client.ReadOptions{}) // the change stands without them
+		rules, _, _ := a.board().Rules(ctx, op.Pattern, client.ReadOptions{}) // the change is made, so a failed read costs only the notes below
 		var others []string
 		for _, row := range rules.GetRules() {
 			out = append(out, warnOfBudget(row.Rule)...)

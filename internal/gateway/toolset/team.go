@@ -22,7 +22,7 @@ const teamBytes = 3 << 10
 const namedPerAgent = 5
 
 // describeTeam shows who else is on the board, and which paths are locked. It is empty for an agent that is alone,
-// for a token that reaches only keys, and at an older node.
+// for a token that reaches only some keys, and at an older node.
 func (a *Agent) describeTeam(ctx context.Context, principal func() (string, error)) (out lines, err error) {
 	var me string
 	var who *wirepb.WhoAnswer
@@ -48,7 +48,9 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	var failing, here, gone lines
 	for _, row := range who.GetRows() {
 		for _, p := range row.Processes {
-			if p.BackingOff || len(p.FailingSlots) > 0 || p.RestsMs > 0 { // also under the caller's own name, which a lead may share with its workers
+			// List the worker processes that are failing or pausing after failures. That includes those under the
+			// caller's own name, because a lead agent may share its name with its workers.
+			if p.BackingOff || len(p.FailingSlots) > 0 || p.RestsMs > 0 {
 				failing.add("- %s on %s %s", row.Name, attempttext.Where(p.Process), attempttext.Trouble(p))
 			}
 		}
@@ -117,7 +119,7 @@ func quotedRows(rows lines, more bool) string {
 
 func describeAgent(row *wirepb.WhoRow) string {
 	line := "- " + row.Name + " " + row.Status
-	if row.Status == "idle" { // a model would take it for an agent that has stopped, or one that waits for work
+	if row.Status == "idle" { // a model would take "idle" to mean that the agent has stopped, or waits for work
 		line = "- " + row.Name + " connected, holds nothing"
 	}
 	if row.Sessions > 1 {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	longestChar = 4       // bytes, in UTF-8 and UTF-16
-	sniffBytes  = 1 << 10 // from the start of a file, which tell whether it is text
+	longestChar = 4       // the most bytes that a character takes, in UTF-8 and UTF-16
+	sniffBytes  = 1 << 10 // how many bytes at the start of a file we look at to tell whether it is text
 )
 
 // textEncoding reads a file from any offset, and counts the file's own bytes, so that a model can continue there.
@@ -61,7 +61,7 @@ func (e textEncoding) char(data []byte) (r rune, size int) {
 	return r, 2
 }
 
-// charStart returns where the character with the byte at begins.
+// charStart returns the offset of the character that contains data[at].
 func (e textEncoding) charStart(data []byte, at int) (start int) {
 	for start < len(data) {
 		_, size := e.char(data[start:])
@@ -73,7 +73,8 @@ func (e textEncoding) charStart(data []byte, at int) (start int) {
 	return start
 }
 
-// decode returns the whole characters within limit bytes, but at least one, so that reading on always advances.
+// decode returns the whole characters within limit bytes, but at least one, so that the next read always starts further on.
+// used is the number of bytes that they take, and name is the encoding to tell the model.
 func (e textEncoding) decode(data []byte, limit int) (text string, used int, name string) {
 	var out strings.Builder
 	for name = e.name; used < len(data); {

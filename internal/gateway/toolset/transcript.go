@@ -34,7 +34,7 @@ type messageInput struct {
 	ReplyTo               float64 `json:"reply_to"`
 }
 
-// readAgain begins the next call on the same desk and thread.
+// readAgain returns the first words of the advice to call msg_read again on the same desk (channel) and thread.
 func (in messageInput) readAgain() string {
 	return "call msg_read with " + repeated("desk %q", in.Desk) + repeated("thread %.0f", in.Thread)
 }
@@ -60,7 +60,8 @@ func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Obser
 	}
 	return answer(modeltext.Fit(int(cmp.Or(in.Limit, defaultWindow)), 1, func(limit int) (string, error) {
 		q := &wirepb.ProjectQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before), Text: true, Nonce: nonce()}
-		if in.Limit > 0 || limit < defaultWindow { // without a window, earlier digests come too
+		// Set a window only if we must. Without one, the board also shows the digests (summaries) of earlier messages.
+		if in.Limit > 0 || limit < defaultWindow {
 			q.Window = new(uint32(limit))
 		}
 		page, _, err := a.board().Project(ctx, q, client.ReadOptions{})
@@ -80,7 +81,8 @@ const defaultWindow = 30
 // cutMessage is a constant: the heading of a message that the board has shortened. A message's own lines are indented.
 var cutMessage = lazyregexp.New(`(?m)^- \S+ msg:(\d+) by .* \[cut: \d+ of its characters\]:$`)
 
-// withWayToTheRest adds to the board's text of a conversation how to read the messages that it has shortened.
+// withWayToTheRest takes the board's text of a conversation. If the board has shortened some messages, it adds
+// a line that says how to read them in full.
 func withWayToTheRest(text string) string {
 	var numbers []string
 	for _, heading := range cutMessage.FindAllStringSubmatch(text, -1) {
@@ -111,7 +113,7 @@ func describeMessages(page *wirepb.ProjectAnswer, in messageInput) string {
 // readNewMessages marks an answer as read only when the model sends its token back, so a lost answer loses no message.
 func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Observation, error) {
 	reader := *a
-	reader.Agent = cmp.Or(a.Agent, "transcript") // read positions belong to the principal, so any loop will do
+	reader.Agent = cmp.Or(a.Agent, "transcript") // read positions belong to the principal, so any loop (session) will do
 	if err := reader.inLoop(ctx, func(loop *client.Loop) error {
 		_, err := loop.CommitDelta(ctx, in.Since) // a conflict means that the token was sent before
 		return err
@@ -139,7 +141,8 @@ func deltaThatFits(ctx context.Context, b *client.Board, q *wirepb.DeltaQuery) (
 	if kept == all {
 		return delta, err
 	}
-	// A digest stands in the place of earlier messages, so its own number would skip those in between.
+	// The answer must not end with a digest. A digest is listed in the place of the old messages that it summarizes, but
+	// has a later number. A token made from that number would skip the messages in between.
 	for kept > 0 && delta.Rows[kept-1].Digest != nil {
 		kept--
 	}

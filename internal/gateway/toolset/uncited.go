@@ -7,7 +7,8 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
-// uncited points out the refs that a write names but does not cite. The write stands, so a failed read costs only the note.
+// uncited returns a note for the model about records that its text mentions, but that are missing from the write's
+// cites. The write has already happened, so a failed read costs only the note.
 func (a *Agent) uncited(ctx context.Context, w modeltext.Written) string {
 	ctx, next, stop := timeoutPerCall(ctx)
 	defer stop()

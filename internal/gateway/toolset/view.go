@@ -36,7 +36,9 @@ type viewInput struct {
 func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, error) {
 	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, About: strings.TrimSpace(in.About), Nonce: nonce(), Job: a.job()}
 	b, opts := a.board(), client.ReadOptions{}
-	if a.Item == nil && a.Loop != "" { // it may be that of a worker
+	// A view hides the caller's own writes. The caller's loop (its session on the board) may be a worker's, whose
+	// jobs all share one name. So we pass the loop, which lets the board tell whose writes to hide.
+	if a.Item == nil && a.Loop != "" {
 		opts.Loop = b.AttachLoop(a.Loop)
 	}
 	advice := "call bb_search to find something, or call bb_list"

@@ -1,8 +1,8 @@
 // Package ui serves the dashboard: the files in static, embedded as they are. They hold no data of any
 // board, so they need no credential. The page calls the HTTP API with its user's token, like any client.
 //
-// The node searches and counts, and sends only the rows on the screen. The screen Now reads an index. Other searches
-// scan their pattern, so the page repeats them at most every three seconds and only after a change. It asks a slow node
-// less often, and a hidden tab asks only for the questions. The preview of an attachment shows a picture of up to
-// 32 MiB, or the first 16 KiB of text.
+// The node searches and counts, and sends only the rows on the screen. The screen called "Now" reads an index. Other
+// searches scan all keys of their pattern, so the page repeats them at most every three seconds and only after a
+// change. It asks a slow node less often, and a hidden tab asks only for agents' questions to a person. The preview of
+// an attachment shows a picture of up to 32 MiB, or the first 16 KiB of text.
 package ui

@@ -2,7 +2,7 @@
 import type * as http from "../../../client/typescript/src/openapi.js";
 
 declare global {
-  /** The answer of a route, by its operationId. With names, it is only those members, so that a short literal can stand in for it. */
+  /** The answer of a route, by its operationId. `Names` picks some members, so that a short literal can stand in for it. */
   type Answer<Route extends keyof http.Answers, Names extends keyof http.Answers[Route] = keyof http.Answers[Route]> = Pick<
     http.Answers[Route],
     Names
@@ -107,13 +107,13 @@ declare global {
     hasWorkers: boolean;
     time: string;
   };
-  /** A namespace or the pattern of a rule. */
+  /** A row in the table of queues. Its pattern is that of a namespace or of a rule. */
   type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
   /** The record that is open on the screen Board: a version, a message or a file. `home` leads to the screen that it belongs to. */
   type Opened = Omit<Entry, "key" | "version" | "bytes" | "t_ms"> & { ref: string; note?: string; home: [label: string, href?: string] };
   /** The items that jobs have assigned to the user and to other people, oldest first. They are not read again before `restsUntil`. */
   type Asks = { mine: AwaitedRow[]; others: AwaitedRow[]; restsUntil: number };
-  /** What such an item asks. */
+  /** The question in one of the items of `Asks`. */
   type Asking = { isOpen: boolean; input?: Preview; ref?: string; time?: string; value?: unknown; attachments?: Attachment[] };
   type NamedProcess = ProcessRow & { name: string };
   type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };

@@ -21,7 +21,8 @@ var files embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// mediaTypes is a constant: package mime would take these from the host, which may have them wrong.
+// mediaTypes is a constant: the content type of each file extension. Package mime would take these from the
+// operating system, which may have them wrong.
 var mediaTypes = map[string]string{".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 // Serve answers a request for the dashboard, and sends a browser there from /. It reports whether it answered.

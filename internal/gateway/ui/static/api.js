@@ -34,7 +34,7 @@ export function queryString(params) {
 /** @param {string} board @param {string} path A path of the board, or with a leading slash one under /v1. */
 export function urlOf(board, path) {
   const segments = path.startsWith("/") ? path.slice(1).split("/") : ["boards", board, ...path.split("/")];
-  // The browser would resolve these, and a link could then choose another route.
+  // The browser would resolve "." and "..", so a crafted link to the dashboard could make it call another route.
   if (segments.some((s) => s === "." || s === "..")) throw new Problem(400, { detail: "a name cannot be . or .." });
   return new URL(`../v1/${segments.map(encodeURIComponent).join("/")}`, location.href).href;
 }
@@ -154,10 +154,11 @@ export async function readStart(session, ref, name, length) {
   /** @param {Response} response */
   const read = async ({ status, body }) => {
     const chunks = body?.getReader();
-    if (status !== 206) [parts.length, got] = [0, 0]; // a proxy has dropped the range
+    if (status !== 206) [parts.length, got] = [0, 0]; // a proxy has dropped the Range header, so the file starts from its first byte again
     for (const start = got; got < length; ) {
       const chunk = await chunks?.read().catch(() => undefined);
       if (!chunk?.value) {
+        // The answer has ended. If it brought some bytes of the range, the loop below asks for the rest.
         if (status === 206 && got > start) return;
         throw new Problem(0, {
           detail: `the transfer of ${name} broke off`,

@@ -37,7 +37,8 @@ import { empty, focusHeading, html, problem, select } from "./widgets.js";
  */
 
 /**
- * The groups of the menu. It leaves out a screen that needs a feature which the board or the token lacks. URLs do not name the group.
+ * The groups of the menu. The menu leaves out a screen whose feature the board has turned off, or the token may not use.
+ * URLs do not name the group.
  * @type {{title: string, icon: string, screens: Screen[]}[]}
  */
 const GROUPS = [
@@ -109,6 +110,7 @@ function Menu({ current }) {
     Inbox: menuCount(unread, "busy"),
     Team: menuCount(asked + unread, asked ? "bad" : "busy"),
   };
+  // A token with a scope is limited to some keys. Of the features, it can use only "lease", which is the queues.
   /** @param {string} feature */
   const lacks = (feature) => counts?.without.includes(feature) || (scope && feature !== "lease");
   /** @param {Screen} screen */
@@ -186,7 +188,8 @@ function Dashboard({ onRefused }) {
     if (shownHeading.current !== heading) focusHeading();
     shownHeading.current = heading;
   }, [heading, board, unanswered]);
-  // A dialog belongs to its screen, and a link such as "Next page" vanishes when it is followed.
+  // After a navigation, close the dialog, which belongs to the old screen. The link that was followed, such as "Next page",
+  // may have vanished and taken the focus with it. The heading then gets the focus.
   useLayoutEffect(() => {
     showDialog(undefined);
     if (navigations && document.activeElement === document.body) focusHeading();
@@ -214,7 +217,8 @@ function Dashboard({ onRefused }) {
     showDialog,
     tell: setMessage,
   };
-  // A screen starts afresh on a replaced board, except the one that may be showing a new token.
+  // The key changes when the board is restored or created again, which makes the screen start afresh. The screen Connect is
+  // exempt, because it may be showing a new token that cannot be shown again.
   const key = screen === "connect" ? board : `${board} ${counts?.incarnation}`;
   const ready = screen === "cluster" ? cluster.data : counts && me;
   const trouble = error ?? meError ?? (screen === "cluster" ? cluster.error : undefined);

@@ -11,18 +11,18 @@ import { h } from "./third_party/preact.js";
 import { age, badge, html, itemsLink, show } from "./widgets.js";
 
 const SHOWN_ON_NOW = 5;
-/** A long list is read less often: on average one page of 1,000 rows in a second. */
+/** After a read of the list, we wait this long for each row before the next read. That averages one page of 1,000 rows a second. */
 const REST_MS_PER_ROW = 1;
 
-/** A `*` stays within a segment of a key, and `**` does not. @param {string} pattern */
+/** Turns a key pattern into a regular expression. `*` matches within one segment of a key, and `**` across. @param {string} pattern */
 function matcher(pattern) {
   const literal = pattern.replace(/[^\w*/]/g, "\\$&");
   return new RegExp(`^${literal.replace(/\*+/g, (stars) => (stars === "*" ? "[^/]*" : ".*"))}$`);
 }
 
 /**
- * Leaves out the items that a running worker of the assignee's name will take. A person may run workers under their own name,
- * so only the items of such a worker's pattern are left out.
+ * Leaves out the items that are assigned to a running worker rather than to a person. A person may run workers under their own name,
+ * so an item is left out only if it also matches that worker's pattern. An item that was posted as a question always stays.
  * @param {Get} get @param {AwaitedRow[]} rows @param {Me} [me]
  */
 async function withoutThoseOfWorkers(get, rows, me) {

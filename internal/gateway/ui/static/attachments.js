@@ -1,4 +1,5 @@
-// The files of a version. A preview is pixels on a canvas or plain text, so it has no URL and nothing in it can run.
+// The files that are attached to a version of a key.
+// A preview is pixels on a canvas or plain text, so it has no URL and nothing in it can run.
 import { asProblem, readStart, saveFile } from "./api.js";
 import { bytes, number, plural, visiblePath } from "./format.js";
 import { knowsAttempts, useLive, useSession } from "./live.js";
@@ -28,7 +29,8 @@ function Picture({ picture, name }) {
 }
 
 /**
- * Windows saves text as UTF-16 with a byte order mark, or in its own code page. If the text is `cut`, it may end within a character.
+ * Decodes the start of a text file. Besides UTF-8 it reads what Windows saves: UTF-16 with a byte order mark, and its own code page.
+ * `cut` says that the file goes on, so the bytes may end within a character.
  * @param {Uint8Array} start @param {boolean} cut
  */
 function decode(start, cut) {

@@ -22,11 +22,18 @@ export function sumsList(sums) {
   );
 }
 
-/** @param {AttemptRow} running @param {Counts} [counts] */
+/**
+ * The time since the job last printed or reported progress. It is not finite if the job has done neither.
+ * `counts` supplies the node's present time.
+ * @param {AttemptRow} running @param {Counts} [counts]
+ */
 const silentMs = ({ quiet_ms = Infinity, progress_wall_ms = -Infinity }, counts) =>
   Math.min(quiet_ms, Date.parse(counts?.time ?? "") - progress_wall_ms);
 
-/** Many healthy jobs never print, so only one that has fallen silent counts. @param {AttemptRow} [running] @param {Counts} [counts] */
+/**
+ * Whether a job has printed or reported something, but nothing lately. Many healthy jobs never print, so those are not quiet.
+ * @param {AttemptRow} [running] @param {Counts} [counts]
+ */
 export function isQuiet(running, counts) {
   const ms = running ? silentMs(running, counts) : 0;
   return Number.isFinite(ms) && ms >= QUIET_AFTER_MS;

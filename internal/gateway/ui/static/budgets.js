@@ -4,10 +4,13 @@ import { plural } from "./format.js";
 import { ruleBadges } from "./queues.js";
 import { html, itemsLink, table } from "./widgets.js";
 
-/** @param {QueueBudget} budget */
+/**
+ * A budget needs a person if it stops the queue, or if jobs have ended without reporting their cost and none has reported any.
+ * @param {QueueBudget} budget
+ */
 const needsPerson = ({ stops, unreported, spent, reported = spent }) => stops || (unreported > 0 && !reported);
 
-/** The rules with ready items whose budget is spent, or has counted none of their jobs. @param {QueueRow[]} rows */
+/** The rules of the queues that have ready items and such a budget. @param {QueueRow[]} rows */
 export const budgetsInNeed = (rows) => rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some(needsPerson) ? [rule] : []));
 
 /** @param {Rule[]} rules */

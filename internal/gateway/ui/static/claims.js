@@ -26,7 +26,11 @@ export const statusBadge = ({ claim, stalled }) =>
 export const holderLink = ({ claim }) =>
   claim?.holder && html`<a href=${href("items", { holder: claim.holder, status: claim.status })}>${claim.holder}</a>`;
 
-/** A lease shows only that the worker lives, so it gets no bar that could pass for the job's progress. @param {Match} match */
+/**
+ * The time that is left on a lease. It is text and not a bar, because a bar could pass for the job's progress,
+ * while a lease shows only that the worker is alive.
+ * @param {Match} match
+ */
 export const leaseLeft = ({ claim, stalled }) =>
   claim?.status === "held" &&
   html`<span class="lease">valid for ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
@@ -37,6 +41,7 @@ export const leaseLeft = ({ claim, stalled }) =>
  */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
+  // An attempt that ended because its job waits for something has no error to show.
   if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
   const ofAttempt = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
   return lastLine((ofAttempt && claim.previous?.[0].reason) || claim?.reason);
@@ -113,7 +118,7 @@ function details(match) {
   return html`<span class="clamp">${state(match)}</span>${jobNotes(match.claim)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
 }
 
-/** A key may be a hash, so its input stands below it. @param {Match} match */
+/** Shows an item's input below its key, because the key may be a hash that tells the reader nothing. @param {Match} match */
 export const keyAndInput = (match) =>
   html`${refLink(match.key)}${match.claim?.has_attachments && html` <small>with files</small>`}<span class="clamp">${previewOf(match.input ?? match.value)}</span>`;
 

@@ -13,17 +13,18 @@ const CHARACTER_WIDTH = 7.3;
 const LONGEST_LABEL = 32;
 /** A drawing that is too wide shrinks this far before it scrolls. */
 const SMALLEST_SCALE = 0.85;
-/** Short columns are centred beside this many rows, so that they stay in view beside a long one. */
+/** A short column is centred within the first rows, at most this many, so that it stays in view beside a very long column. */
 const ROWS_IN_VIEW = 7;
 
 /** @typedef {{id: string, level: number, label: string, word: string, tone: string, href?: string}} Box */
 /** @typedef {Box & {x: number, y: number, width: number}} Placed */
 
-/** The end of a key says most. @param {string} key */
+/** Keeps the end of a long key, because that part says most. @param {string} key */
 const shortened = (key) => (key.length > LONGEST_LABEL ? `…${key.slice(1 - LONGEST_LABEL)}` : key);
 
 /** @param {GraphNode} node @returns {Box} */
 function boxOf({ key, level, status, counts, more_prerequisites, more_dependents }) {
+  // The level is 0 for the item itself, negative for its prerequisites, and positive for its dependents.
   const further = level < 0 ? more_prerequisites : level > 0 && more_dependents;
   const word = `${status ?? (counts ? doneText(counts) : "pattern")}${further ? ` · ${number(further)} more ${level < 0 ? "before" : "behind"}` : ""}`;
   return { id: key, level, label: shortened(key), word, tone: toneOf(status ?? ""), href: hrefOfItems(key) };

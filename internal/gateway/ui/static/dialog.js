@@ -12,7 +12,7 @@ export function Dialog({ content: first, onClose }) {
   const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const confirm = submitting(async (form) => {
-    if (busy) return; // the button stays enabled, or it would lose the focus
+    if (busy) return; // the button can be pressed again, because disabling it would take the focus away
     setState({ busy: true });
     try {
       const outcome = await run?.(form);
@@ -22,10 +22,10 @@ export function Dialog({ content: first, onClose }) {
       } else if (dialog.current) {
         setContent(outcome);
         setState({});
-      } else onClose(outcome.brief); // the user did not wait
+      } else onClose(outcome.brief); // the user has closed the dialog meanwhile
     } catch (caught) {
       setState({ error: asProblem(caught) });
-      if (!dialog.current) onClose(`${verb} failed: ${asProblem(caught).message}`); // the user did not wait
+      if (!dialog.current) onClose(`${verb} failed: ${asProblem(caught).message}`); // the user has closed the dialog meanwhile
     }
     refreshAll();
   });
@@ -54,7 +54,7 @@ export function Dialog({ content: first, onClose }) {
 export const hasRole = ({ me }, roles) => roles.some((role) => me?.roles.includes(role));
 
 /**
- * A button that asks for confirmation. Without one of the roles it explains that instead. The node checks them too.
+ * A button that asks for confirmation. If the user has none of the roles, it says so instead. The node checks the roles too.
  * @param {{label: string, subject?: string, roles: string[], quiet?: boolean, dialog: (session: Session) => DialogContent | Promise<DialogContent>}} props
  */
 export function Action({ label, subject = "", roles, quiet, dialog }) {

@@ -41,7 +41,8 @@ export const KINDS = {
  */
 
 /**
- * Reads the revisions from `from` to `to`, or returns nothing if they hold too many events and can be split.
+ * Reads the events of the revisions from `from` to `to`, newest first. If they do not fit on one page, it returns nothing,
+ * so that the caller tries a smaller window. A window of one revision cannot shrink, so that is read in pages.
  * @param {Get} get @param {Params} filter @param {number} from @param {number} to
  */
 async function readWindow(get, filter, from, to) {
@@ -75,11 +76,13 @@ export async function readTail(get, filter, head, previous) {
       found.push(...(events ?? []));
       width = Math.ceil(events ? width * 4 : width / 8);
     } catch (error) {
+      // If the board has dropped the events of this window, its refusal names the oldest revision that it still has.
       oldestKept = asProblem(error).body.oldest_rev;
       if (!oldestKept) throw error;
       floor = Math.max(floor + 1, oldestKept - 1);
     }
   }
+  // If we have read back as far as the previous result, its events follow ours without a gap.
   const joins = to === previous?.head;
   if (joins) found.push(...previous.events);
   const last = found[PAGE - 1]?.rev ?? 0;

@@ -4,7 +4,11 @@ export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).
 
 const precise = new Intl.NumberFormat("en", { maximumFractionDigits: 2, maximumSignificantDigits: 3, roundingPriority: "morePrecision" });
 
-/** A job's count may be a fraction of a cent. It may also be raw JSON, from `parse` in api.js. @param {Sums[string]} value */
+/**
+ * Formats an amount that a job has reported, which may be as small as a fraction of a cent.
+ * The value may be raw JSON instead of a number (see `parse` in api.js), so it goes through `JSON.stringify`.
+ * @param {Sums[string]} value
+ */
 export const amount = (value) => precise.format(Number(JSON.stringify(value)));
 
 /** @param {number} n @param {string} noun */
@@ -63,7 +67,7 @@ export const shortRef = (ref) => ref.replace(/^kv:/, "");
 
 const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000}-\u{e007f}]/gu;
 
-// No script stacks this many combining marks on a letter. A browser draws them over the lines above and below.
+// No writing system stacks this many combining marks on a letter. A browser would draw them over the lines above and below.
 const STACKED = /(?<=\p{M}{2})\p{M}{7,}/gu;
 
 /** @param {string} character */
@@ -72,7 +76,7 @@ const spelledOut = (character) => `\\u{${character.codePointAt(0)?.toString(16)}
 /** Spells out the characters that would hide, cover or reorder an agent's text. @param {string} text */
 export const visible = (text = "") => text.replace(INVISIBLE, spelledOut).replace(STACKED, (marks) => `[+${[...marks].length} marks]`);
 
-/** A line break in a path would pass for a space, or for a second path. @param {string} path */
+/** Like `visible`, but also spells out tabs and line breaks, which would pass for a space or a second path. @param {string} path */
 export const visiblePath = (path) => visible(path).replace(/[\t\n\r\u2028\u2029]/g, spelledOut);
 
 /** @param {string} text */

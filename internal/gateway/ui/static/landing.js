@@ -4,7 +4,7 @@ import { age, badge, card, html } from "./widgets.js";
 
 const FILES_IN_A_ROW = 3;
 
-/** A job prints nothing while it waits to land, so it does not count as quiet. @param {Claim} [claim] */
+/** Whether an attempt's changes wait to land. Its job prints nothing meanwhile, which deserves no warning. @param {Claim} [claim] */
 export const waitsToLand = (claim) => ["waiting", "held_up"].includes(claim?.landing?.stage ?? "");
 
 /** @param {Landing} landing */

@@ -1,5 +1,5 @@
 // The session that all screens share, what the cluster's feature level allows, and the hooks that keep a screen up to date.
-// A hidden tab only loads what its title shows.
+// A hidden browser tab loads only the counts that its title shows.
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
 import { currentRoute } from "./route.js";
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
@@ -62,7 +62,7 @@ function useRepeat(task, inputs, evenIfHidden = false) {
 
 /**
  * Loads data again and again, less often if that takes long. After an error it keeps the last data.
- * With `on`, it loads only when that value has changed. Reads of values need this, because the board records each one.
+ * With `on`, it loads only when `on` has changed. Use that to read the values of keys, because the board records each such read.
  * A constant such as "once" loads only at first, and after `refreshAll`.
  * @template T
  * @param {(get: Get, previous?: T) => Promise<T>} load
@@ -90,7 +90,8 @@ export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}
       setState({ ...next, id });
       if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
       else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
-      // Two errors count as an answer: a bad request would fail again, and repeating a search would keep a busy node busy.
+      // After an error we normally load again. Two errors count as an answer instead: a bad request (400) would fail again,
+      // and repeating a one-time search after "too many requests" (429) would keep a busy node busy.
       const isTooBusy = on === "once" && next.error?.status === 429;
       const answered = !next.error || next.error.status === 400 || isTooBusy;
       const waitsForChange = answered && on !== undefined;
@@ -108,7 +109,8 @@ export function useChanges(filter) {
   const url = urlOf(currentRoute().board, "events") + queryString(filter);
   useRepeat(
     async (signal) => {
-      // The regular requests report an outage, and opening the stream again counts as a change.
+      // Errors are ignored, because the page's other requests report an outage. No event is missed either:
+      // opening the stream again counts as a change.
       await watch(url, signal, () => setCount((n) => n + 1)).catch(() => {});
       await sleep(3000);
     },

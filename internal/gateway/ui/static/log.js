@@ -19,7 +19,8 @@ const KEPT_PIECES = 1000;
 const shownAttempt = ({ attempts, generation }) => attempts.find((a) => a.generation === generation);
 
 /**
- * A postponed or refunded attempt leaves its number to the next, and a retry counts from 1 again.
+ * Names an attempt by its number, and adds its generation if another attempt has the same number. That happens because
+ * a postponed or refunded attempt leaves its number to the next, and because a retry counts from 1 again.
  * @param {AttemptRow} a @param {Logs} logs
  */
 function nameOf(a, { attempts }) {
@@ -46,7 +47,8 @@ async function follow(get, query, previous) {
   if (previous) {
     /** @type {Logs} */
     const news = await get("logs", { ...query, from_stdout: previous.next_stdout, from_stderr: previous.next_stderr });
-    // The offsets mean nothing to another attempt, and an item that is posted again after a purge may reuse a generation.
+    // Our offsets are valid only for the same attempt. We compare the start time too, because an item that is
+    // posted again after a purge may reuse a generation.
     const same = news.generation === previous.generation && shownAttempt(news)?.began_wall_ms === shownAttempt(previous)?.began_wall_ms;
     if (same) return extended(previous, news);
   }

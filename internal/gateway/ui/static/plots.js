@@ -29,6 +29,7 @@ const hasWork = ({ waiting, held, posted, done }) => [waiting, held, posted, don
  * @param {Span[]} day @param {Span[]} recent
  */
 function joined(day, recent) {
+  // The seam is the first fine span that starts where a coarse one ends. Without one, we use only the series that starts earlier.
   const seam = recent.findIndex((fine) => day.some((span) => span.to === fine.from));
   const apart = day[0]?.from < recent[0]?.from ? day : recent;
   const spans = seam < 0 ? apart : [...day.filter((span) => span.to <= recent[seam].from), ...recent.slice(seam)];
@@ -41,6 +42,7 @@ function outagesOf(spans) {
   let open;
   for (const { from, to, done, failed, parked, waiting, held } of spans) {
     if (failed && !done) {
+      // Begin a new outage unless one is open. It stays open until an item is done or the queue is empty.
       open ??= all[all.push({ from, to, failed: 0, parked: 0 }) - 1];
       Object.assign(open, { to, failed: open.failed + failed, parked: open.parked + parked });
     }
@@ -57,6 +59,7 @@ function plot(tone, spans, values, failures = []) {
   const x = (/** @type {number} */ ms) => (100 * (ms - from)) / (to - from);
   const line = (/** @type {number[]} */ series) => series.map((value, i) => `${x(spans[i].to)},${59 - (55 * value) / top}`).join(" ");
   const every = UNITS_MS.m * (TICK_MINUTES.find((minutes) => 5 * minutes * UNITS_MS.m >= to - from) ?? 360);
+  // The ticks fall on round local times, counting back from the last one before `to`.
   const last = to - ((to - new Date(to).getTimezoneOffset() * UNITS_MS.m) % every);
   const ticks = [0, 1, 2, 3, 4].map((n) => last - n * every).filter((ms) => x(ms) > 4 && x(ms) < 96);
   return html`<svg class="plot ${tone}" viewBox="0 0 100 60" preserveAspectRatio="none" aria-hidden="true">
@@ -69,7 +72,7 @@ function plot(tone, spans, values, failures = []) {
 }
 
 /**
- * A span can be very short, so each rate also covers the spans before it.
+ * The rate per second at each span. A span can be very short, so each rate also covers earlier spans, going back `overMs`.
  * @param {ActivityPoint[]} spans @param {"done" | "failed"} what @param {number} overMs
  */
 const rates = (spans, what, overMs) =>

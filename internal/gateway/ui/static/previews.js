@@ -46,7 +46,7 @@ export function previewOf(preview) {
 const signature = ({ matches }) => matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status]).join();
 
 /**
- * An invalidation changes the warnings on rows that otherwise stay the same.
+ * Whether a record may have been marked as wrong since `rev`. That changes the warnings on rows that otherwise stay the same.
  * @param {Get} get @param {number} rev @param {string[]} [keys]
  */
 const mayBeInvalidatedAfter = (get, rev, keys) =>
@@ -56,11 +56,13 @@ const mayBeInvalidatedAfter = (get, rev, keys) =>
   );
 
 /**
- * Searches with previews. The board records a read of each result and value shown, and that is itself a change,
- * so this asks for them again only when the rows or their warnings may be different.
- * @param {Get} get @param {Params} query @param {Matches} [previous] @param {string[]} [keys] Those of the token. @returns {Promise<Matches>}
+ * Searches with previews. The board records a read of each result and value shown, and that record is itself a change of the board,
+ * so this asks for the previews again only when the rows or their warnings may be different.
+ * `keys` are the patterns to which the user's token is limited, if any.
+ * @param {Get} get @param {Params} query @param {Matches} [previous] @param {string[]} [keys] @returns {Promise<Matches>}
  */
 export async function searchWithPreviews(get, query, previous, keys) {
+  // Items of any status but "done" have no result to show, so their previews can be read each time.
   if (!previous || (query.status && query.status !== "done")) return get("search", { ...query, count: true, previews: true });
   /** @type {Matches} */
   const found = await get("search", { ...query, count: true });
@@ -74,5 +76,9 @@ export async function searchWithPreviews(get, query, previous, keys) {
   return { ...found, matches };
 }
 
-/** What the reasons of one outage share: the last line without ids and numbers, but with an HTTP status. @param {string} [reason] */
+/**
+ * Reduces an error to the part that the failures of one outage share. That is its last line without ids and numbers.
+ * An HTTP status stays.
+ * @param {string} [reason]
+ */
 export const gist = (reason) => lastLine(reason).replace(/\b(?![45]\d\d\b(?! ?ms))(?:req_|[\w.-]*\d)[\w.-]*/g, "");

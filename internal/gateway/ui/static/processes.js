@@ -8,7 +8,7 @@ import { badge, html, refLink, table } from "./widgets.js";
 
 const GROUPS_SHOWN = 3;
 
-/** Those that back off come first. @param {WorkerRow[]} workers @returns {NamedProcess[]} */
+/** Lists the processes of all workers. Those that back off come first. @param {WorkerRow[]} workers @returns {NamedProcess[]} */
 export const processesOf = (workers) =>
   workers
     .flatMap(({ name, processes = [] }) => processes.map((row) => ({ ...row, name })))
@@ -21,7 +21,7 @@ export function processState({ draining, rests_ms, failing_slots, failing_groups
   return failing_slots ? "slot fails" : "connected";
 }
 
-/** How a worker that backs off goes on. @param {NamedProcess[]} group */
+/** Says what happens next to a group of processes that back off. @param {NamedProcess[]} group */
 function backOffText([{ backing_off, failing_slots, failing_groups, retry_for_ms, probe_in_ms, rides_out_ms }, ...others]) {
   if (!backing_off && !failing_slots) return undefined;
   const alone = others.length === 0;

@@ -11,7 +11,10 @@ import { badge, empty, focusHeading, html, problem, submitting } from "./widgets
 
 /** @typedef {Map<number, {question: Letter, text: string}>} Drafts */
 
-/** The questions that have the focus or a typed reply, by board. They outlive their screen. @type {Map<string, Drafts>} */
+/**
+ * The questions that have the focus or a typed reply, by board. They are kept when the user goes to another screen.
+ * @type {Map<string, Drafts>}
+ */
 const draftsByBoard = new Map();
 
 /** @param {Session} session */
@@ -79,16 +82,17 @@ function focusAfter(message) {
 }
 
 /**
- * A question that somebody else answers stays while the user is busy with it.
+ * Lists the open questions. One that somebody else has answered stays in the list while it has the focus or a typed reply.
  * @param {{page: Letters, after?: number}} props
  */
 export function QuestionList({ page: { messages, more }, after = 0 }) {
   const session = useSession();
   const drafts = draftsOf(session);
-  // The next answer of the node may still list these.
+  // The questions that the user has just answered or dismissed. We hide them, because the node's next answer may still list them.
   const [finished, setFinished] = useState(/** @type {number[]} */ ([]));
   const open = new Set(messages.map((q) => q.message));
   const last = more ? Math.max(...open) : Infinity;
+  // A question with a draft has been closed if it belongs on this page, but the node no longer lists it.
   const closed = [...drafts.values()].map((d) => d.question).filter((q) => q.message > after && q.message < last && !open.has(q.message));
   const rows = [...messages, ...closed].filter((q) => !finished.includes(q.message)).sort((a, b) => a.message - b.message);
   const agents = useAgents(rows.length > 0).data?.agents;

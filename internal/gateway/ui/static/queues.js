@@ -11,7 +11,8 @@ export const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "cance
 const FORECASTS_AT_ONCE = 32;
 
 /**
- * Returns an error handler that gives `nothing` if the pattern matches no queue, as the keys of a limited token may not.
+ * Returns an error handler that gives `nothing` if the pattern matches no queue.
+ * That can happen with a token that is limited to some keys, because those keys need not be a queue.
  * @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>}
  */
 export const ifNoQueue = (nothing) => (error) => (error.body.code === "wrong_mode" ? nothing : Promise.reject(error));
@@ -40,6 +41,7 @@ async function loadQueues(get, session) {
     for (const forecast of queues) {
       const [row, cause] = [rows.get(forecast.pattern), rows.get(forecast.rule ?? "")];
       if (!row) continue;
+      // The queue is only partly paused if the rule that pauses it covers fewer items than the queue has.
       const partly = forecast.unknown === "paused" && cause && itemCount(cause.counts) < itemCount(row.counts);
       row.forecast = partly ? { ...forecast, unknown: "partly paused" } : forecast;
     }
@@ -99,6 +101,7 @@ const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn"
 
 /** @param {QueueBudget} budget */
 function budgetBadges({ text, name, limit, spent, per_job, reported = 0, estimated, unreported }) {
+  // These may be raw JSON instead of numbers (see `parse` in api.js), so they go through JSON.stringify.
   const isSpent = Number(JSON.stringify(spent)) >= Number(JSON.stringify(limit));
   return [
     limitBadge(`spent ${amount(spent)} of ${text}`, isSpent),

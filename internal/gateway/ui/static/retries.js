@@ -1,5 +1,6 @@
 // The failed items that wait for another try. Under a worker's --retry-for, the board retries them with growing pauses for a time.
-// In a ride-out, it holds back their last attempts while all jobs fail, so that an outage does not park them.
+// While all jobs fail, the board may also hold back the items' last attempts, so that an outage does not park them.
+// That is called a ride-out.
 import { groupRequeue } from "./actions/buttons.js";
 import { clock, duration, exactDuration, plural } from "./format.js";
 import { lastLine } from "./previews.js";

@@ -13,7 +13,7 @@ export function href(screen, params = {}) {
   return `#/${route.board}/${screen}${queryString({ scope: route.params.scope, ...params })}`;
 }
 
-/** Links to this screen with other filters, on its first page unless they name one. @param {Params} changes */
+/** Links to this screen with other filters. The link leads to the first page, unless `changes` names a page. @param {Params} changes */
 export function hrefWith(changes) {
   const { screen, params } = currentRoute();
   return href(screen, { ...params, after: "", before: "", ...changes });
@@ -23,7 +23,7 @@ export function hrefWith(changes) {
 export function hrefOfRef(ref) {
   const [, kind = "kv", name] = /^(?:(\w+):)?([^@#]*)/.exec(ref) ?? [];
   if (kind === "phase") return href("phases", { phase: name });
-  if (kind === "lock") return href("locks", { path: new URLSearchParams(`path=${name}`).get("path") ?? "" }); // the key is escaped
+  if (kind === "lock") return href("locks", { path: new URLSearchParams(`path=${name}`).get("path") ?? "" }); // name is an escaped path
   if (kind === "msg") return href("board", { ref });
   if (kind === "file") return href("files", { file: name });
   return kind === "kv" || kind === "lease" ? href("item", { key: name }) : undefined;

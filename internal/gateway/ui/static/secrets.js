@@ -2,16 +2,16 @@
 import { mistake } from "./actions/fields.js";
 
 const VERSION = 1;
-const TEXT_OFFSET = 33; // one byte for the version and the fingerprint of the cluster's authority come first
+const TEXT_OFFSET = 33; // before the text come one byte of version and 32 bytes of the fingerprint of the cluster's authority
 const SUM_BYTES = 4;
 
-// Matches a secret that was pasted without its prefix. No name is this long and has letters of both cases.
+// Matches a secret that was pasted without its prefix. No ordinary name is both this long and of mixed case.
 const FRAGMENT = /(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]{40,}/g;
 
 /** Removes what mail, chat and editors add. @param {string} pasted */
 const clean = (pasted) => pasted.replace(/[\s\p{Cf}"'`‘’“”]/gu, "");
 
-/** Finds a string also after its command, in angle brackets or before a full stop. @param {string} pasted */
+/** Finds a login or join string, even if it follows a command, is in angle brackets, or ends a sentence. @param {string} pasted */
 function findString(pasted) {
   const [, prefix, encoded] = /(rb(?:login|join)_)(.*?)[<>.]*$/.exec(clean(pasted)) ?? [];
   return prefix ? { prefix, encoded } : undefined;
@@ -52,9 +52,13 @@ export async function tokenToSignIn(pasted) {
   return tokenIn(bytes);
 }
 
-/** Reduces a token or a string to its ID, which is no secret and may stand in the URL. Other text stays as it is. @param {string} text */
+/**
+ * Reduces a token, a login string or a join string to its ID, which is no secret and may stand in the URL.
+ * Other text stays as it is, apart from anything in it that looks like a piece of a secret.
+ * @param {string} text
+ */
 export function withoutSecret(text) {
   const found = findString(text);
-  const start = found && tokenIn(decode(found.encoded.slice(0, 64))); // these characters reach past the ID, so a cut string has it too
+  const start = found && tokenIn(decode(found.encoded.slice(0, 64))); // 64 characters include the ID, so this works for a cut string too
   return /rbt_([a-z0-9]{8})/.exec(start ?? text)?.[1] ?? found?.prefix ?? text.replace(FRAGMENT, "…");
 }

@@ -18,7 +18,7 @@ export const letterCount = ({ messages, more }) => messages.length + more;
 /** @param {number} count */
 export const countText = (count) => (count >= MOST_COUNTED ? `${number(MOST_COUNTED - 1)}+` : number(count));
 
-/** Loads what the menu and the title count. @param {Me} [me] @param {Counts} [counts] */
+/** Loads the open questions and the unread count, for the menu and the page's title. @param {Me} [me] @param {Counts} [counts] */
 export function usePending(me, counts) {
   const readsWholeBoard = me && !me.keys;
   const hasTranscript = counts && !counts.without.includes("transcript");
@@ -27,7 +27,7 @@ export function usePending(me, counts) {
   const questions = useLive(async (get) => (readable ? get("questions", { limit: QUESTIONS_ON_NOW }) : NO_LETTERS), [readable], {
     hiddenEveryMs: 15000,
   });
-  // GET /news gives the count without the messages, which the board would record as read.
+  // GET /news gives only the count. If we fetched the messages themselves, the board would record a read of each.
   /** @type {Loaded<Answer<"getNews", "unread">>} */
   const news = useLive(async (get) => (readable ? get("news", { after_rev: counts?.rev }) : { unread: 0 }), [readable], { everyMs: 2000 });
   return { questions, asked: questions.data ? letterCount(questions.data) : 0, unread: news.data?.unread ?? 0 };
@@ -54,7 +54,10 @@ const activity = (verb, names, link, rest) =>
   names.length > 0 &&
   html`<span class="clamp">${verb} ${rest}${names.slice(0, rest ? LISTED : undefined).map((name, i) => [i > 0 && ", ", link(name)])}</span>`;
 
-/** The count comes first, because long names are cut off. @param {number} count @param {string} noun @param {string} link */
+/**
+ * Starts a long list with its count, as in "12 items, such as". The count comes first, because the end of the line may be cut off.
+ * @param {number} count @param {string} noun @param {string} link
+ */
 const countLink = (count, noun, link) => count > LISTED && html`<a href=${link}>${plural(count, noun)}</a>, such as `;
 
 /** @param {Agent} agent */

@@ -88,10 +88,14 @@ const ITEM_COLUMNS = [
   ["Details", itemDetails, "text"],
 ];
 
-// The board would record a read of each result. A query leaves out what is false, so this is a string.
+// We ask for no values, because the board would record a read of each result. "false" is a string, because
+// a parameter whose value is false is left out of the query.
 const NO_VALUES = { values: "false" };
 
-/** Lists the items of a wait, or without one the children. @param {{claim: Claim, wait?: string, hasChildren: boolean}} props */
+/**
+ * Lists the items that the named wait is for. Without `wait`, it lists the item's children.
+ * @param {{claim: Claim, wait?: string, hasChildren: boolean}} props
+ */
 function Relatives({ claim, wait, hasChildren }) {
   const { after, only } = useSession().params;
   const query = { ...NO_VALUES, name: wait, children: !wait, done: only && "false", after, limit: ITEMS_SHOWN };
@@ -101,7 +105,7 @@ function Relatives({ claim, wait, hasChildren }) {
     wait ? `Items of “${visible(wait)}”` : "Children",
     show(loaded, ({ items, next }) => [
       table(items, (row) => row.key, ITEM_COLUMNS, "Nothing matches."),
-      pager("after", after, next, { wait, children: !wait }), // the job may go on to another wait
+      pager("after", after, next, { wait, children: !wait }), // the links name this wait, because the job may go on to another
     ]),
     [
       tabs("only", ["", "not_done"], only),
@@ -141,7 +145,7 @@ export function useWaits(claim) {
   const loaded = useLive(async (get) => item && loadWaits(get, item, after), [item?.key, after], { everyMs: 2000 });
   if (!item || !(loaded.data || loaded.error)) return {};
   const present = waitStatus(item) === "waiting" ? item.wait : undefined;
-  // The waits go when the item is done, while the URL may still name one.
+  // The board drops an item's waits when the item is done, but the URL may still name one.
   const chosen = children || !loaded.data?.waits.length ? undefined : (wait ?? present);
   return {
     parents: loaded.data?.parents,

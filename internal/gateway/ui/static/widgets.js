@@ -114,7 +114,10 @@ function CopyButton({ label, text, look }) {
   return html`<button type="button" class=${look} aria-live="polite" onClick=${copy} onBlur=${() => setOutcome("")}>${outcome || label}</button>`;
 }
 
-/** Only a page with https or on loopback has a clipboard. @param {string} label @param {string} text @param {string} [look] */
+/**
+ * Returns no button if the page has no clipboard. Only a page with https or on loopback has one.
+ * @param {string} label @param {string} text @param {string} [look]
+ */
 export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
 
 /** @param {Mark} mark */
@@ -147,16 +150,16 @@ function FilterField({ name, label, example, secret }) {
 }
 
 /**
- * A form whose fields are parameters of the URL. `redact` keeps a secret that was pasted into a field out of it.
+ * A form whose fields are parameters of the URL. If a secret is pasted into a field, `redact` keeps it out of the URL.
  * @param {[name: string, label: string, example: string, redact?: (text: string) => string][]} fields
- * @param {Params} [reset] What a search also changes.
+ * @param {Params} [reset] Further parameters of the URL that each search sets.
  */
 export function filters(fields, reset) {
   const apply = submitting((form) => {
     const typed = fields.map(([name, , , redact = String]) => [name, redact(String(form.get(name)).trim())]);
     const { params } = currentRoute();
     location.assign(hrefWith({ ...reset, ...Object.fromEntries(typed) }));
-    if (typed.every(([name, value]) => value === (params[name] ?? ""))) refreshAll(); // the user asks again
+    if (typed.every(([name, value]) => value === (params[name] ?? ""))) refreshAll(); // the same search again, so just reload
   });
   return html`<form class="filters" role="search" onSubmit=${apply}>
     ${fields.map(([name, label, example, redact]) => h(FilterField, { name, label, example, secret: Boolean(redact) }))}

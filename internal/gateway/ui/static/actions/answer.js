@@ -9,7 +9,8 @@ import { facts, html, valueBlock, warnings } from "../widgets.js";
 import { WRITERS } from "./roles.js";
 
 /**
- * Reads the whole input only when it has changed, because the board records each read of a value.
+ * Loads the question, which is the item's input. It reads the whole input only when that has changed since `previous`,
+ * because the board records each read of a value.
  * @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>}
  */
 export async function loadQuestion(get, key, previous) {
@@ -24,7 +25,7 @@ export async function loadQuestion(get, key, previous) {
   return { ...found, value: versions[0].value, attachments: versions[0].attachments };
 }
 
-/** A key that was purged and posted again may repeat a version. @param {Asking} a @param {Asking} b */
+/** Compares the time too, because a key that was purged and posted again may repeat a version. @param {Asking} a @param {Asking} b */
 const isSame = (a, b) => a.ref === b.ref && a.time === b.time;
 
 /** @param {Asking} asking */
@@ -41,7 +42,7 @@ async function answer({ key, for: person }, shown, value, session) {
 }
 
 /**
- * Without a choice, the user types the answer.
+ * A button that answers with `choice`, which is true for Yes and false for No. Without a choice, the user types the answer.
  * @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice]
  */
 function answerAction(row, asking, label, choice) {

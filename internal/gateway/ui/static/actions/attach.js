@@ -12,13 +12,13 @@ const LEAST_PIECE = 64 << 10;
 const LARGEST_PIECE = 4 << 20;
 const PIECE_MS = 2000; // the size of the pieces adapts, so that each takes about this long
 const PIECE_TIMEOUT_MS = 60000;
-const TRIES = 20; // for one piece
-const STARTS = 3; // for one file, if the node has forgotten its earlier pieces
+const TRIES = 20; // how often one piece is tried
+const STARTS = 3; // how often one file is started, since the node may forget its earlier pieces
 
 /** @param {Session} session @param {File} file @param {AbortSignal} closed @param {(stored: number) => void} onProgress */
 async function upload(session, file, closed, onProgress) {
   let [stored, resume, failures, starts] = [0, "", 0, 1];
-  let length = file.size > LEAST_PIECE ? 0 : LEAST_PIECE; // an empty piece only checks the limits
+  let length = file.size > LEAST_PIECE ? 0 : LEAST_PIECE; // a large file begins with an empty piece, which only checks the limits
   for (;;) {
     if (closed.aborted) throw mistake("the dialog was closed during the upload", "leave it open until the upload ends");
     onProgress(stored);
@@ -48,12 +48,13 @@ async function upload(session, file, closed, onProgress) {
 }
 
 /**
- * A field for files. `attachments` uploads the chosen ones and returns the whole list, or nothing if that stays as it is.
+ * Returns a form field for files, and the function `attachments`. That function uploads the chosen files and returns the item's
+ * whole new list of files, or nothing if the list is unchanged.
  * @param {Session} session @param {string} label @param {Attachment[]} [current]
  */
 export function filePicker(session, label, current = []) {
   const closed = new AbortController();
-  /** A refused form is sent again without another upload. @type {Map<File, Attachment>} */
+  /** The files uploaded so far, so that a refused form can be sent again without another upload. @type {Map<File, Attachment>} */
   const uploaded = new Map();
   /** @type {(progress: unknown) => void} */
   let show = () => {};
@@ -74,7 +75,7 @@ export function filePicker(session, label, current = []) {
     if (!chosen.length && kept.length === current.length) return undefined;
     if (chosen.length + kept.length > MAX_FILES)
       throw mistake(`there are more than ${number(MAX_FILES)} files`, "put them into an archive");
-    // The largest goes first, since a limit would refuse that one.
+    // The largest file goes first, so that a limit on size refuses it before the others are uploaded in vain.
     const missing = chosen.filter((file) => !uploaded.has(file)).sort((a, b) => b.size - a.size);
     const total = missing.reduce((sum, file) => sum + file.size, 0);
     let done = 0;

@@ -14,14 +14,18 @@ import { cancelDialog, editDialog, RETRY_EFFECTS, retryDialog } from "./steer.js
 /** The action that puts an item back into the queue. @param {string} status @param {Session} session @returns {Offer | undefined} */
 function requeueOffer(status, session) {
   const plain = requeueFor(status);
-  // A supervisor may unpark anybody's item, but retry only its own. So it gets the plain action of requeue.js in place of Retry.
+  // A supervisor may unpark anybody's item, but may retry only the items that they posted.
+  // So a supervisor gets the plain action of requeue.js, such as Unpark, in place of Retry.
   const onlyPlain = plain && hasRole(session, plain.roles) && !hasRole(session, LEADS);
   if (canSteer(session) && Object.hasOwn(RETRY_EFFECTS, status) && !onlyPlain)
     return { verb: "Retry", roles: WRITERS, dialog: retryDialog };
   return plain && { verb: plain.verb, roles: plain.roles, dialog: (target, session) => requeueDialog(plain, target, session) };
 }
 
-/** The status "" stands for a list of all keys. @param {string} status @param {Session} session @returns {Offer[]} */
+/**
+ * Offers Edit and Cancel where the status allows them. The status is "" for a list that is not filtered by status.
+ * @param {string} status @param {Session} session @returns {Offer[]}
+ */
 function changeOffers(status, session) {
   if (!canSteer(session)) return [];
   const edit = { verb: "Edit", roles: WRITERS, quiet: true, dialog: editDialog };
@@ -43,7 +47,7 @@ function Buttons({ target, onlyRequeue, label = (verb) => verb, subject }) {
 /** @param {Match} match */
 export const itemActions = (match) => match.claim && h(Buttons, { target: { match }, subject: match.key });
 
-/** These act on all that a filter matches, on every page. @param {Filter} filter @param {string} [group] */
+/** The buttons that act on all items that a filter matches, on every page. @param {Filter} filter @param {string} [group] */
 export const bulkActions = (filter, group) =>
   h(Buttons, { target: { filter, group }, label: (verb) => `${verb} all`, subject: filter.status });
 

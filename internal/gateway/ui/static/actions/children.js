@@ -22,7 +22,7 @@ function leftList(counts) {
 }
 
 /**
- * The request selects only cancelled parents, so it spares one that was retried or posted meanwhile.
+ * The request selects only cancelled parents. So if a parent was retried or posted meanwhile, its children are left alone.
  * @param {Parents} parents @param {Session} session
  */
 async function cancelChildren({ key, pattern }, session) {

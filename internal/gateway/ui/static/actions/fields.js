@@ -40,7 +40,8 @@ const PRIORITIES = Array.from({ length: 10 }, (_, n) => [String(n), { 0: "0 (fir
 
 /**
  * @param {Initial} initial
- * @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means. `steering` adds the fields of feature level 3.
+ * @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means.
+ *   `steering` adds the fields "Assigned to" and "After", which need feature level 3.
  */
 export const itemFields = (initial, { blank, steering }) => html`
   <label>Value<textarea name="value" rows="4" placeholder=${blank} defaultValue=${initial.value} spellcheck=${false} /></label>

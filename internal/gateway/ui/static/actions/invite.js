@@ -36,7 +36,8 @@ const addressField = () => html`<details><summary>If the nodes are behind NAT or
   ${textField("Their gRPC addresses, as the other machine reaches them", "addresses", "host:8970, host:8970")}</details>`;
 
 /**
- * A field that holds only commas gives an empty list, which the node refuses. It must not mean "all".
+ * Reads a list from a field. An empty field gives undefined, which stands for the default, such as all boards. A field that holds
+ * only commas must not mean that, so it gives an empty list, which the node refuses.
  * @param {FormData} form @param {string} name
  */
 const listIn = (form, name) => (typed(form, name) ? list(typed(form, name)) : undefined);

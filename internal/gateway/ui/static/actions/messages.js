@@ -1,4 +1,4 @@
-// Writing to agents. Whatever the dashboard sends is marked as a person's.
+// Writing to agents. Every message that the dashboard sends is marked as written by a person.
 import { post } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { visible } from "../format.js";
@@ -10,7 +10,7 @@ import { WRITERS } from "./roles.js";
 
 const DISMISSAL = "I will not answer this. Go on without an answer.";
 
-/** Says why the user cannot write to agents, if so. @param {Session} session */
+/** Says why the user cannot write to agents, or returns nothing if they can. @param {Session} session */
 export function whyNoMessages(session) {
   if (!canSteer(session)) return `Replies and messages need feature level 3, and this cluster is at level ${session.cluster?.level}.`;
   if (session.counts?.closed) return "You cannot reply, because this board is closed.";
@@ -40,6 +40,7 @@ const messageDialog = (session, name) => ({
   run: async (form) => {
     const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
     const { absent = [] } = await send(session, { to, text: String(form.get("text")) });
+    // A recipient with a slash is the key of an item. Any other is the name of an agent.
     const names = absent.filter((name) => !name.includes("/"));
     const ended = absent.filter((name) => name.includes("/")).map((key) => ` ${key} has ended, so only a retry gets it.`);
     const warning = names.length ? ` Nobody called ${names.join(" or ")} is here, so it waits in that inbox.` : "";

@@ -21,6 +21,7 @@ function dialog(session) {
       ${itemFields(initial, { steering: canSteer(session) })}${files.field}`,
     run: async (form) => {
       const key = typed(form, "key");
+      // A key that ends in "/", "/*" or "/**" names a queue, in which the node generates the item's key.
       const place = /\/\*{0,2}$/.test(key) ? { to: key } : { key };
       const item = { ...changesIn(form, initial), ...place, value: valueIn(form) };
       const posted = await post(session, "items", { ...item, attachments: await files.attachments(form) });

@@ -49,6 +49,7 @@ export const requeueFor = (status) => REQUEUES.find((action) => action.statuses.
 export async function requeueDialog(action, target, session) {
   const path = `items/${action.route}`;
   const request = { ...selectionOf(target), stalled: target.filter?.status === "stalled" || undefined };
+  // For a filter, the node needs the number of items that we expect it to match. A dry run counts them.
   const expect = target.filter && (await post(session, path, { ...request, dry_run: true })).count;
   const subject = nameOf(target, expect);
   return {

@@ -19,7 +19,7 @@ import { LEADS } from "./roles.js";
 
 /**
  * @param {Change} change
- * @param {string | undefined} pattern Without it, the form has a field for it.
+ * @param {string | undefined} pattern The queue's pattern. If it is undefined, the user types one into the form.
  * @param {Session} session
  * @returns {DialogContent}
  */
@@ -91,7 +91,7 @@ ${checkbox("Fair: groups of items take turns", "fair", rule?.fair)}`;
 /** @param {Rule} [rule] */
 const budgetsText = (rule) => rule?.budgets?.map((budget) => budget.text).join(", ") ?? "";
 
-/** The budgets of one name share their estimate. @param {Rule} [rule] */
+/** Lists the estimated costs of one job. Budgets of the same name share one estimate, so it is listed once. @param {Rule} [rule] */
 function estimatesText(rule) {
   const texts = rule?.budgets?.flatMap(({ name, per_job }) => (per_job ? [`${name}=${JSON.stringify(per_job)}`] : []));
   return [...new Set(texts)].join(", ");
@@ -132,7 +132,7 @@ const limit = (rule) => ({
   stillApplies: (other) => other.max_running || other.rate || other.budgets,
 });
 
-/** It sends only what was filled in, since the pattern may have a rule already. @type {Change} */
+/** Adding a rule sends only the fields that were filled in, since the pattern may have a rule already. @type {Change} */
 const ADD = {
   verb: "Add a rule",
   past: "Set the rule of",

@@ -37,7 +37,7 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
 }
 
 /**
- * The outcome stays in the dialog if some items were left alone.
+ * Words what the action did. It returns a short message, or new content for the dialog if some items were left alone.
  * @param {Steering} steering @param {Target} target @param {Steered} counts @param {Session} session
  */
 function outcome(steering, target, counts, session) {
@@ -61,7 +61,8 @@ function outcome(steering, target, counts, session) {
  */
 async function steeringDialog(steering, target, session) {
   const { route, verb } = steering;
-  // Of the actions on one item, only a retry names the status: an edit by key takes any. A filter without one gets the route's default.
+  // A filter passes on its status. If it has none, the route's default applies. For a single item, only a retry sends
+  // the item's status. An edit by key needs none, because it takes an item of any status.
   const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
   /** @type {(fields?: object) => Promise<Steered>} */
   const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields });
@@ -78,8 +79,8 @@ async function steeringDialog(steering, target, session) {
       ${notice("These will be left alone:", leftAlone(steering, shown))}${notice("Nothing was changed.", news)}`,
     run: async (form) => {
       const fields = await steering.fields(form);
-      // Workers take items all the time, so fewer than were shown are fine. More need a second confirmation,
-      // but no third, or nobody could act on a list that keeps growing.
+      // Workers take items all the time, so it is fine if fewer items match now than the dialog showed. If more match, we ask
+      // for a second confirmation, and `news` says why. We never ask a third time, or nobody could act on a growing list.
       const now = target.filter && !news.length ? await count() : shown;
       if (now.changed <= shown.changed) return outcome(steering, target, await send(fields), session);
       return dialog(now, [
@@ -193,7 +194,7 @@ export async function editDialog(target, session) {
       route: "edit",
       verb: "Edit",
       past: "Edited",
-      trial: { priority: 5 }, // an edit must name a field
+      trial: { priority: 5 }, // even a dry run of an edit must name some field
       body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", steering: true })}${files.field}
         ${target.filter && html`<fieldset><legend>Remove</legend>${CLEARABLE.map(([name, label]) => checkbox(label, `clear-${name}`))}</fieldset>`}
         ${textField("Reason", "reason")}`,
