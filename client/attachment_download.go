@@ -115,7 +115,8 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	case m.Attachment != nil && d.file == nil:
 		d.file, d.ref = m.Attachment, m.Ref
 		rest := d.file.Size - min(d.offset, d.file.Size)
-		if d.left = min(cmp.Or(d.left, rest), rest); d.left == d.file.Size {
+		d.left = min(cmp.Or(d.left, rest), rest)
+		if d.left == d.file.Size {
 			d.sum = transfer.NewHasher()
 		}
 	// A later try describes other content than the first try did.

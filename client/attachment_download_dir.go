@@ -113,7 +113,8 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	err = cache.Fill(ctx, out, file.Sha256, file.Size, func() error {
 		// Fill calls this function only if the cache lacks the content.
 		got, err := b.Download(ctx, ref, file.Name, &platform.SteadyWriter{File: out}, opts)
-		if cached = false; err == nil && got.Sha256 != file.Sha256 {
+		cached = false
+		if err == nil && got.Sha256 != file.Sha256 {
 			return replacedFile(ref, file.Name)
 		}
 		return err

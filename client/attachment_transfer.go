@@ -74,7 +74,8 @@ func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOpt
 			}
 		})
 	}
-	if running.Wait(); moved.Load() == int64(len(files)) {
+	running.Wait()
+	if moved.Load() == int64(len(files)) {
 		return nil
 	}
 	return context.Cause(ctx)
@@ -112,7 +113,8 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 			connecting, cancel := limits(ctx)
 			var err error
 			ep, err = c.connected(connecting, anywhere)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return err
 			}
 		} else if ep = c.notYetAsked(ctx, asked); ep == nil {
@@ -122,7 +124,8 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		token, _ := c.tokens().current()
 		g := &leg{ep: ep}
 		err := g.run(ctx, try)
-		if ep.exit(); err == nil {
+		ep.exit()
+		if err == nil {
 			return nil
 		}
 		if over := c.mayTry(ctx); over != nil {
@@ -157,7 +160,8 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 				kind = failedSilent
 			}
 			c.routes.failed(ep, kind, errors.New(resultOf(err).Message), nil)
-			if failures++; failures == 1 {
+			failures++
+			if failures == 1 {
 				failingSince = time.Now()
 			}
 			if failures >= leastTries && time.Since(failingSince) >= c.cfg.Timeout {
@@ -238,7 +242,8 @@ func receiveAll[M interface{ GetFailure() *boardpb.Result }](g *leg, stream inte
 		}
 		g.setBusy(true, false)
 		moved, err := take(message)
-		if g.setBusy(false, moved); err != nil {
+		g.setBusy(false, moved)
+		if err != nil {
 			return err
 		}
 	}

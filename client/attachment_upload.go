@@ -129,7 +129,8 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		}
 		if received > u.furthest {
 			// Progress stops short of the total here. Upload reports the total once the file is stored.
-			if u.furthest, g.advanced = received, true; received < u.size {
+			u.furthest, g.advanced = received, true
+			if received < u.size {
 				u.opts.progress(u.name, received, u.size)
 			}
 		}
@@ -169,7 +170,8 @@ func (u *upload) send(ctx context.Context, g *leg, stream wirepb.Attachments_Upl
 		}
 		data = slices.Grow(data[:0], int(n))[:n]
 		if got, err := u.source.ReadAt(data, offset); got < len(data) {
-			if g.end(nil); errors.Is(err, io.EOF) {
+			g.end(nil)
+			if errors.Is(err, io.EOF) {
 				return changedFile(u.name)
 			}
 			return fmt.Errorf("reading %q: %w", u.name, err)

@@ -112,7 +112,8 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 	for c.wantsMore(leases) {
 		var one []*Lease
 		one, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{}, claimNextCommand(c.op))
-		if res, err = lenient(res, err); len(one) == 0 {
+		res, err = lenient(res, err)
+		if len(one) == 0 {
 			break
 		}
 		leases = append(leases, one...)

@@ -89,7 +89,8 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 			lease.lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
 			// The lease's own timer may have begun to end the lease first. The caller must not see the lease before that has
 			// finished.
-			if <-lease.Context().Done(); errors.Is(context.Cause(lease.Context()), ErrLost) {
+			<-lease.Context().Done()
+			if errors.Is(context.Cause(lease.Context()), ErrLost) {
 				<-lease.Lost()
 			}
 		}

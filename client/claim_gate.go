@@ -64,7 +64,8 @@ func (g *claimGate) add(n gateSide, keys []string) {
 		g.inside = map[string]gateSide{}
 	}
 	for _, key := range keys {
-		if g.inside[key] += n; g.inside[key] == 0 {
+		g.inside[key] += n
+		if g.inside[key] == 0 {
 			delete(g.inside, key)
 		}
 	}

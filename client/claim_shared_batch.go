@@ -134,7 +134,8 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 	if err := batch.await(ctx); err != nil {
 		// The caller leaves without its answer. Give back in the background whatever the batch gets for it.
 		l.tidyUp(func() {
-			if <-batch.settled; batch.err == nil {
+			<-batch.settled
+			if batch.err == nil {
 				res := batch.ans.step(i).result
 				l.answeredInBatch(res)
 				l.giveBackAll(granted(cmd, res), nil)
@@ -202,8 +203,10 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 	s := &b.sharing
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if batch = s.gathering; batch == nil {
-		if s.stopCountingIfSlow(); s.inFlight < fewCalls {
+	batch = s.gathering
+	if batch == nil {
+		s.stopCountingIfSlow()
+		if s.inFlight < fewCalls {
 			return nil, 0, s.countInFlight(1)
 		}
 		batch = b.newSharedBatch()
@@ -219,7 +222,8 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 		batch.reports = append(batch.reports, cmd.WithReport.Attempts...)
 		batch.reportBytes += proto.Size(cmd.WithReport)
 	}
-	if batch.steps++; batch.steps == maxSharedCalls || len(encoded)+batch.reportBytes >= maxSharedBytes {
+	batch.steps++
+	if batch.steps == maxSharedCalls || len(encoded)+batch.reportBytes >= maxSharedBytes {
 		b.sendGathered()
 	}
 	return batch, batch.steps - 1, flight{}
@@ -229,7 +233,8 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 func (b *Board) newSharedBatch() *sharedBatch {
 	s := &b.sharing
 	batch := &sharedBatch{tried: make(chan struct{}), settled: make(chan struct{})}
-	if batch.encoded, _ = s.buffers.Get().(*[]byte); batch.encoded == nil {
+	batch.encoded, _ = s.buffers.Get().(*[]byte)
+	if batch.encoded == nil {
 		batch.encoded = new([]byte)
 	}
 	*batch.encoded = (*batch.encoded)[:0]
@@ -268,7 +273,8 @@ func (b *Board) callsEnded(f flight) {
 	if f.era != s.era {
 		return
 	}
-	if s.inFlight -= f.calls; s.gathering != nil && s.inFlight < max(fewCalls, s.gathering.steps) {
+	s.inFlight -= f.calls
+	if s.gathering != nil && s.inFlight < max(fewCalls, s.gathering.steps) {
 		b.sendGathered()
 	}
 }
@@ -300,7 +306,8 @@ func (b *Board) sendGathered() {
 func (b *Board) handOut(batch *sharedBatch, f flight) {
 	s := &b.sharing
 	s.mu.Lock()
-	if s.stopCountingIfSlow(); f.era != s.era {
+	s.stopCountingIfSlow()
+	if f.era != s.era {
 		f = s.countInFlight(f.calls)
 	}
 	s.mu.Unlock()

@@ -45,7 +45,8 @@ func (ws *waitLines) join(cmd *boardpb.Command) (line *waitLine, leave func()) {
 	return line, func() {
 		ws.mu.Lock()
 		defer ws.mu.Unlock()
-		if line.members--; line.members == 0 {
+		line.members--
+		if line.members == 0 {
 			delete(ws.byTarget, target)
 		}
 	}

@@ -110,7 +110,8 @@ func (c *Client) enterWindow(ctx context.Context, bytes int) error {
 func (w *claimWindow) leave(bytes int, took time.Duration, ans answer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch w.failing = ans.result == nil; {
+	w.failing = ans.result == nil
+	switch {
 	case took > claimTransitTime:
 		w.grown = max(w.grown-bytes/2, 0)
 	case len(w.line) > 0 && ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK:

@@ -94,7 +94,8 @@ func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, e
 	if err != nil {
 		return nil, err
 	}
-	if members.Members = current.GetCluster().GetNodes(); len(members.Members) > 0 {
+	members.Members = current.GetCluster().GetNodes()
+	if len(members.Members) > 0 {
 		return members, nil
 	}
 	// A node that has just founded its cluster has not recorded itself yet.

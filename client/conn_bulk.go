@@ -95,7 +95,8 @@ func (g *leg) watch(ctx context.Context) {
 func (g *leg) setBusy(busy, moved bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.busy, g.quiet = busy, 0; moved {
+	g.busy, g.quiet = busy, 0
+	if moved {
 		g.stalled = 0
 	}
 }

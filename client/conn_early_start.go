@@ -102,7 +102,8 @@ func (c *earlyConn) Write(b []byte) (int, error) {
 		payload := rest.Next(c.passing)
 		out, c.passing = append(out, payload...), c.passing-len(payload)
 		c.header = append(c.header, rest.Next(len(settingsAck)-len(c.header))...)
-		if c.dropped = string(c.header) == settingsAck; !c.dropped && len(c.header) == len(settingsAck) {
+		c.dropped = string(c.header) == settingsAck
+		if !c.dropped && len(c.header) == len(settingsAck) {
 			c.passing = int(c.header[0])<<16 | int(c.header[1])<<8 | int(c.header[2])
 			out, c.header = append(out, c.header...), nil
 		}

@@ -54,7 +54,8 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		res := inprocess.Pace(ctx, func() *boardpb.Result {
 			try, cancel := transfer.WithTimeout(ctx, left+searchTime)
 			defer cancel()
-			if ans.sentAt = time.Now(); req.read != nil {
+			ans.sentAt = time.Now()
+			if req.read != nil {
 				ans.read = c.node.Read(try, req.read)
 				ans.result, delayMs = ans.read.Failure, ans.read.ElectionDelayMs
 			} else {
@@ -67,7 +68,8 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		})
 		c.lanes.record(cmd, res, false)
 		// The command waits for a background job of the cluster, and callPastJob repeats it.
-		if ans.uncertain = uncertain; req.outwaitsJob(res) {
+		ans.uncertain = uncertain
+		if req.outwaitsJob(res) {
 			return ans, nil
 		}
 		switch res.GetCode() {

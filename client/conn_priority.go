@@ -71,7 +71,8 @@ func (e *endpoint) pingExpress() {
 	if x.opening || time.Since(x.askedAt) < expressPingEvery {
 		return
 	}
-	if x.askedAt = time.Now(); x.session == nil {
+	x.askedAt = time.Now()
+	if x.session == nil {
 		x.opening = e.c.start(e.runExpress)
 		return
 	}

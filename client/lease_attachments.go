@@ -205,7 +205,8 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	// A new outage begins if the last postponement ended more than a minute before this attempt began.
-	if begins = grantedAt.Sub(o.until) > time.Minute; begins {
+	begins = grantedAt.Sub(o.until) > time.Minute
+	if begins {
 		o.since, o.wasted = grantedAt, 0
 	}
 	o.wasted += time.Since(grantedAt)

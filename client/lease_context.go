@@ -91,7 +91,8 @@ func (l *Loop) unfollow(lease *Lease) {
 	if f == nil {
 		return
 	}
-	if f.leases--; f.leases == 0 {
+	f.leases--
+	if f.leases == 0 {
 		f.stop()
 		l.forget(lease.work, f)
 	}

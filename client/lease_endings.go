@@ -59,7 +59,8 @@ func (b *Board) loopsToPoll() (loops []string, goOn bool) {
 		if lease.loop.manual {
 			continue
 		}
-		if goOn = true; now.Sub(lease.grantedAt) >= endingsAfter {
+		goOn = true
+		if now.Sub(lease.grantedAt) >= endingsAfter {
 			old[lease.loop.id] = true
 		}
 	}

@@ -38,7 +38,8 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 		}
 		err = l.moveFiles(ctx, patience, wait.goesOn, opts, func(ctx context.Context, opts TransferOptions) error {
 			err := l.loop.b.checkFileSizes(ctx, files)
-			if wait.clusterDown = survivable(err); err != nil {
+			wait.clusterDown = survivable(err)
+			if err != nil {
 				return err
 			}
 			return l.loop.b.uploadListed(ctx, found, files, opts)

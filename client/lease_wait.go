@@ -92,7 +92,8 @@ func (w jobWait) await(ctx context.Context, op *boardpb.WaitFor, whenOver func()
 	// Shutting the gate keeps new steps from starting, and waits for those that run. The user is warned if that takes long.
 	slow := time.AfterFunc(steps.Grace, func() { w.Warn(steps.WaitHeldUp(w.name)) })
 	err = w.gate.Shut(ctx, w.name, op.Sleep)
-	if slow.Stop(); err != nil {
+	slow.Stop()
+	if err != nil {
 		return err
 	}
 	defer func() { w.gate.Open(w.name, err == nil || errors.Is(err, ErrWaitFailed)) }()

@@ -48,7 +48,8 @@ func (w jobWait) results(ctx context.Context, items []string, partial bool) (*Wa
 			got.Results[row.Key] = row.Result
 		}
 		if row.ResultMark != nil {
-			if marks++; marks <= marksNamed {
+			marks++
+			if marks <= marksNamed {
 				w.Warn("the input " + marktext.Sentence(row.ResultMark))
 			}
 		}
@@ -79,7 +80,8 @@ func (w jobWait) readRows(ctx context.Context) (rows []*wirepb.AwaitedRow, failu
 			}
 			failure = page.Waits[0].Failure
 		}
-		if rows, after = append(rows, page.Items...), page.Next; after == "" {
+		rows, after = append(rows, page.Items...), page.Next
+		if after == "" {
 			return rows, failure, nil
 		}
 	}
@@ -94,7 +96,8 @@ func inGivenOrder(rows []*wirepb.AwaitedRow, given []string) []*wirepb.AwaitedRo
 		}
 	}
 	for _, entry := range withoutRepeats(given) {
-		if place(entry); !isPattern(entry) {
+		place(entry)
+		if !isPattern(entry) {
 			continue
 		}
 		for _, row := range rows {

@@ -156,7 +156,8 @@ func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
 		if named == "" { // the board refuses it
 			return false
 		}
-		if named = path.Clean(named); o.Generation > 0 {
+		named = path.Clean(named)
+		if o.Generation > 0 {
 			return named == locked && lease.Generation() <= o.Generation
 		}
 		return named == "." || named == locked || strings.HasPrefix(locked, strings.TrimSuffix(named, "/")+"/")
@@ -177,7 +178,8 @@ func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) 
 		}
 		res.Tally.Changed += ended
 		// Next is not 0 if more locks remain, which takes another command. A caller's own idempotency key allows only one command.
-		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" {
+		ended = res.Tally.Changed
+		if res.Next == 0 || stringFrom(ctx, identityKey) != "" {
 			return res, nil
 		}
 	}

@@ -41,7 +41,8 @@ func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *b
 	}
 	if process != nil && !b.features.lacks(featureReports) {
 		ans, err := openWith(process)
-		if b.features.learnOfReports(ans.result); !featureReports.refusedIn(ans.result) {
+		b.features.learnOfReports(ans.result)
+		if !featureReports.refusedIn(ans.result) {
 			return ans, err
 		}
 	}
@@ -116,7 +117,8 @@ func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answe
 	}
 	plain, pauses := proto.CloneOf(cmd), map[string]bool{}
 	for _, op := range workerlimit.Releases(plain) {
-		if pauses[op.Key] = op.PauseWorkerMs != 0; pauses[op.Key] {
+		pauses[op.Key] = op.PauseWorkerMs != 0
+		if pauses[op.Key] {
 			op.RetryAfterMs = max(op.RetryAfterMs, op.PauseWorkerMs)
 		}
 		op.PauseWorkerMs, op.Reason, op.KeepsOutput = 0, "", false

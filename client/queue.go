@@ -52,7 +52,8 @@ func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOp
 	queue := resp.GetQueue()
 	// For the sake of older clients, the node counts cancelled items as parked too. Take them out again.
 	if counts := queue.GetCounts(); counts.GetCancelled() > 0 {
-		if counts.Parked -= counts.Cancelled; counts.Parked+queue.Stuck == 0 {
+		counts.Parked -= counts.Cancelled
+		if counts.Parked+queue.Stuck == 0 {
 			queue.Parked = nil
 		}
 	}

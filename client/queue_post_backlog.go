@@ -135,7 +135,8 @@ func (l *backlog) countPrerequisites(i int) error {
 		if isNew {
 			l.dependents = append(l.dependents, 0)
 		}
-		if l.dependents[needed]++; l.dependents[needed] > maxItemDependents {
+		l.dependents[needed]++
+		if l.dependents[needed] > maxItemDependents {
 			return refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, groupHint, "more than %d items need %s", maxItemDependents, entry)
 		}
 	}
@@ -194,7 +195,8 @@ func (l *backlog) sort() error {
 			top := len(path) - 1
 			// A node without unvisited prerequisites gets its place in the order, unless it stands for a pattern.
 			if i := path[top]; len(edges[top]) == 0 {
-				if placed[i], path, edges = true, path[:top], edges[:top]; i < items {
+				placed[i], path, edges = true, path[:top], edges[:top]
+				if i < items {
 					l.order = append(l.order, i)
 				}
 				continue

@@ -111,7 +111,8 @@ func (f *follower) count(ctx context.Context) (Read, error) {
 	if err != nil {
 		return at, err
 	}
-	if f.queue = queue; f.opts.Counted != nil {
+	f.queue = queue
+	if f.opts.Counted != nil {
 		f.opts.Counted(queue)
 	}
 	return at, nil
@@ -128,12 +129,15 @@ func (f *follower) list(ctx context.Context) error {
 			return err
 		}
 		for _, item := range page.GetItems() {
-			if f.listed[completionOf(item)] = true; !f.yield(item) {
+			f.listed[completionOf(item)] = true
+			if !f.yield(item) {
 				return errStopFollowing
 			}
 		}
-		if q.After = page.GetNext(); q.After == "" {
-			if f.listedRev = read.Rev; f.opts.Listed != nil {
+		q.After = page.GetNext()
+		if q.After == "" {
+			f.listedRev = read.Rev
+			if f.opts.Listed != nil {
 				f.opts.Listed(page.GetRemoved())
 			}
 			return nil
@@ -178,7 +182,8 @@ func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boar
 			}
 			return events, err
 		}
-		if f.nextRev = max(f.nextRev, m.Rev+1); m.Kind == MessageEvent {
+		f.nextRev = max(f.nextRev, m.Rev+1)
+		if m.Kind == MessageEvent {
 			events = append(events, m.Event)
 		}
 		// watch.rest has the remaining events of the current revision, and watch.out what has arrived after them.

@@ -241,7 +241,8 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		// the revision that bounds the next command.
 		ctx, from, upToRev = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
 		if from == "" {
-			if rest = rest[len(part):]; len(rest) == 0 {
+			rest = rest[len(part):]
+			if len(rest) == 0 {
 				return total, nil
 			}
 		}

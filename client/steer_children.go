@@ -52,7 +52,8 @@ func (b *Board) cancelChildren(ctx context.Context, parents []string, opts Cance
 				met[row.Key], children = true, append(children, row.Key)
 			}
 		}
-		if parents = children; len(children) == 0 {
+		parents = children
+		if len(children) == 0 {
 			break
 		}
 		done, err := b.steer(ctx, Selection{Keys: children}, opts.command)
@@ -117,7 +118,8 @@ func (b *Board) listAwaited(ctx context.Context, list wirepb.WaitsQuery_List, ke
 		if featureWaitsQuery.missingIn(err) { // such a cluster has no children
 			return nil, nil
 		}
-		if rows, after = append(rows, page.GetItems()...), page.GetNext(); after == "" {
+		rows, after = append(rows, page.GetItems()...), page.GetNext()
+		if after == "" {
 			return rows, err
 		}
 	}

@@ -138,7 +138,8 @@ func (k *keyChain) next(ctx context.Context) context.Context {
 func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	size := 0
 	for n, step := range steps {
-		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxBatchBytes {
+		size += proto.Size(step) + packedExtra
+		if n == boardpb.MaxWorkSteps || n > 0 && size > maxBatchBytes {
 			return steps[:cutBeforeJoined(steps, n)]
 		}
 	}

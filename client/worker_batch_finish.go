@@ -49,7 +49,8 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 		return ended
 	}, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
 		ans, err := l.sendFinishBatch(first, part, report)
-		if first = keys.next(ctx); errors.Is(err, ErrRequestIDReused) {
+		first = keys.next(ctx)
+		if errors.Is(err, ErrRequestIDReused) {
 			cancel() // the results are not at fault, so no item may be failed for this refusal
 		}
 		return ans, err
@@ -113,7 +114,8 @@ func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardp
 		part = part[:fitWithCounts(waiting[:len(part)])]
 		ans, err := send(part, reportOf(waiting[:len(part)]))
 		for i, s := range waiting[:len(part)] {
-			if s.err = err; err == nil {
+			s.err = err
+			if err == nil {
 				s.ans = ans.step(i)
 			}
 			close(s.answered)
@@ -142,7 +144,8 @@ func (l *Lease) submit(ctx, work context.Context, cmd *boardpb.Command) (answer,
 		if s := l.ticket.Swap(nil); s != nil {
 			s.step, s.report = step, cmd.WithReport
 			s.taken()
-			if <-s.answered; s.err == nil {
+			<-s.answered
+			if s.err == nil {
 				l.loop.answeredInBatch(s.ans.result)
 			}
 			if !errors.Is(s.err, errOneByOne) {

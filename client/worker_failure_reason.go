@@ -189,7 +189,8 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		return w.fail(leases[i], failkind.Crash(cause))
 	}
 	w.attemptsEnded(leases, w.endAll(leases, end))
-	if w.flushLogs(); panicked != nil {
+	w.flushLogs()
+	if panicked != nil {
 		panic(panicked)
 	}
 }

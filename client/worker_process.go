@@ -95,7 +95,8 @@ func (w *worker) announceDrain(ctx context.Context) {
 		if err == nil {
 			_ = loop.Close(call) // if this fails, the loop expires by itself
 		}
-		if cancel(); !survivable(err) {
+		cancel()
+		if !survivable(err) {
 			return
 		}
 	}

@@ -47,7 +47,8 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
 	}
 	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: report}})
-	if b.features.learnOfReports(ans.result); err == nil {
+	b.features.learnOfReports(ans.result)
+	if err == nil {
 		_, err = refusal(ans.result)
 	}
 	if refused, ok := errors.AsType[*Error](err); ok && !survivable(err) && !errors.Is(err, ErrUnauthenticated) {
@@ -105,7 +106,8 @@ func fitWithCounts(tickets []*ticket) int {
 	}
 	used := 0
 	for i, t := range tickets {
-		if used += t.leastBytes(); used > maxBatchBytes {
+		used += t.leastBytes()
+		if used > maxBatchBytes {
 			return max(i, 1)
 		}
 	}

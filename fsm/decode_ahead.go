@@ -87,7 +87,8 @@ func (e *preparedEntry) command(i int) prepared {
 func (e *preparedEntry) release() {
 	e.decoder.release()
 	clear(e.commands)
-	if e.batch, e.commands = nil, e.commands[:0]; cap(e.commands) > slotsKept {
+	e.batch, e.commands = nil, e.commands[:0]
+	if cap(e.commands) > slotsKept {
 		e.commands = nil
 	}
 }

@@ -50,12 +50,14 @@ func (d *stepDecoder) batch(b []byte, to *workBatchSlot) bool {
 			return false
 		}
 		// Move on to the next field, and allocate a slot if all are in use.
-		if b = rest; len(d.list) == len(d.room) {
+		b = rest
+		if len(d.list) == len(d.room) {
 			d.room = append(d.room, new(stepSlot))
 		}
 		s := d.room[len(d.list)]
 		// Decode the step by hand, or else with proto.Unmarshal.
-		if d.list = append(d.list, &s.step); !d.step(f.bytes, s) && proto.Unmarshal(f.bytes, &s.step) != nil {
+		d.list = append(d.list, &s.step)
+		if !d.step(f.bytes, s) && proto.Unmarshal(f.bytes, &s.step) != nil {
 			return false
 		}
 	}
@@ -103,7 +105,8 @@ func (d *stepDecoder) release() {
 	for _, s := range d.room[:len(d.list)] {
 		*s = stepSlot{done: completion{pattern: s.done.pattern}}
 	}
-	if d.list = d.list[:0]; len(d.room) > slotsKept {
+	d.list = d.list[:0]
+	if len(d.room) > slotsKept {
 		d.room, d.list = slices.Clone(d.room[:slotsKept]), nil
 	}
 }

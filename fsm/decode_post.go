@@ -45,7 +45,8 @@ func (r *reused[T]) release() {
 	for _, v := range r.room[:r.used] {
 		*v = *new(T)
 	}
-	if r.used = 0; len(r.room) > slotsKept {
+	r.used = 0
+	if len(r.room) > slotsKept {
 		r.room = slices.Clone(r.room[:slotsKept])
 	}
 }
@@ -67,7 +68,8 @@ func eachMember(b []byte, num protowire.Number, to proto.Message, take func([]by
 		default:
 			ok = proto.UnmarshalOptions{Merge: true}.Unmarshal(b[:len(b)-len(rest)], to) == nil
 		}
-		if b = rest; !ok {
+		b = rest
+		if !ok {
 			return false
 		}
 	}

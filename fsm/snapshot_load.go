@@ -85,7 +85,8 @@ func loadState(r io.Reader, store values.Store) (*state.State, error) {
 		if err == nil {
 			err = g.load(loader)
 		}
-		if refused = err; refused != nil {
+		refused = err
+		if refused != nil {
 			close(empty)
 			continue
 		}

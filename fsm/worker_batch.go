@@ -115,7 +115,8 @@ func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) 
 	// A claim gets nothing if the batch's answer has no room for another item, or if the board is still changing many items.
 	// Both cases use AnswerFull, because clients of every release claim again after that answer.
 	if o := c.GetClaimNext(); o != nil && (full || x.Unsettled()) {
-		if r = board.AnswerFull(o); !full {
+		r = board.AnswerFull(o)
+		if !full {
 			r.Message, r.Hint = "nothing was claimed, because the board is changing many items", "claim again in the next batch"
 		}
 		return r

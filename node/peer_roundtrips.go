@@ -133,11 +133,13 @@ func (t *roundTrips) sumUpLocked() {
 		if l.to.Suffrage != raft.Voter {
 			continue
 		}
-		if voters++; len(l.recent) == 0 {
+		voters++
+		if len(l.recent) == 0 {
 			continue
 		}
 		trip := slices.Min(l.recent)
-		if farthest = max(farthest, trip); !l.unreachable() {
+		farthest = max(farthest, trip)
+		if !l.unreachable() {
 			answering = append(answering, trip)
 		}
 	}
@@ -182,7 +184,8 @@ func (g *guardedTransport) pingMembers(members []raft.Server) {
 			l = &pingedLink{}
 			t.links[s.ID] = l
 		}
-		if l.to = s; l.failures > 0 || time.Since(l.began) >= pingEvery {
+		l.to = s
+		if l.failures > 0 || time.Since(l.began) >= pingEvery {
 			g.startPingLocked(l)
 		}
 	}

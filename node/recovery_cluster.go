@@ -121,7 +121,8 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 		return err
 	}
 	content.Release() // so that the proof needs no room for a second state
-	if s.fatal = s.beginState(); s.fatal != nil {
+	s.fatal = s.beginState()
+	if s.fatal != nil {
 		return errors.Join(s.fatal, written.Close())
 	}
 	s.fatal = s.fsm.Restore(written)

@@ -70,7 +70,8 @@ func (g *historyGuard) intercept(rpc *raft.RPC) bool {
 			g.hear()
 			// refuse sets g.refusal if there is a conflict. Without one, the request may still be turned down once, to make the
 			// leader resend the marked entry.
-			if g.refuse(mark, r.ID, g.appendConflict(mark, r)); g.refusal == nil && g.wantsOverlap(mark, r) {
+			g.refuse(mark, r.ID, g.appendConflict(mark, r))
+			if g.refusal == nil && g.wantsOverlap(mark, r) {
 				rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: g.n.transport.header(), Term: r.Term, LastLog: mark.Index - 1, NoRetryBackoff: true}, nil)
 				return true
 			}

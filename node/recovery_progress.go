@@ -31,7 +31,8 @@ type byteCounter struct {
 }
 
 func (c *byteCounter) Write(b []byte) (int, error) {
-	if c.bytes += int64(len(b)); c.timer.due() {
+	c.bytes += int64(len(b))
+	if c.timer.due() {
 		c.log.Info(c.doing, "bytes", c.bytes)
 	}
 	return len(b), nil

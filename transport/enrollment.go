@@ -135,7 +135,8 @@ func (s *Server) enroll(ctx context.Context) error {
 		s.advertiseOwnAddress(ctx, record)
 	}
 	// A node that is no member yet either founds the cluster alone, or asks the members that it learned of when it was admitted.
-	if cfg.Join = slices.Concat(cfg.Join, in.Endpoints); !member && record.Founder {
+	cfg.Join = slices.Concat(cfg.Join, in.Endpoints)
+	if !member && record.Founder {
 		cfg.BootstrapExpect = 1
 	} else if !member {
 		cfg.Join = slices.Compact(slices.Sorted(slices.Values(append(cfg.Join, record.Members...))))

@@ -36,7 +36,8 @@ func (b *Board) explainWait(ctx context.Context, waited func() time.Duration, re
 				return
 			case <-time.After(pause):
 			}
-			if pause = b.quietWait - waited(); pause > 0 {
+			pause = b.quietWait - waited()
+			if pause > 0 {
 				continue
 			}
 			pause = b.quietWait

@@ -39,7 +39,8 @@ func (p *sqlitePlace) add(_ context.Context, text corpus, first, n int) error {
 		sql = fmt.Appendf(sql, "INSERT INTO entries VALUES('%s');\n", strings.ReplaceAll(text.entry(first+i), "'", "''"))
 	}
 	// After the first, large load, the index is merged into one segment, in which searches are fastest.
-	if sql = append(sql, "COMMIT;"...); first == 0 {
+	sql = append(sql, "COMMIT;"...)
+	if first == 0 {
 		sql = append(sql, "INSERT INTO entries(entries) VALUES('optimize'); PRAGMA wal_checkpoint(TRUNCATE);"...)
 	}
 	_, err := p.writer.run(string(sql))

@@ -64,7 +64,8 @@ func (r *runner) streams(ctx context.Context) (m streamMemory, err error) {
 			if err != nil {
 				return m, err
 			}
-			if m.peak = max(m.peak, now); n == 0 {
+			m.peak = max(m.peak, now)
+			if n == 0 {
 				m.first = now
 			}
 		}

@@ -65,7 +65,8 @@ func timeCommand(cmd *exec.Cmd) (stdout []byte, took time.Duration, err error) {
 	cmd.Env, cmd.Stderr = append(childEnv(), profile.Variable+"="+profile.None), &stderr
 	began := time.Now()
 	stdout, err = cmd.Output()
-	if took = time.Since(began); err != nil {
+	took = time.Since(began)
+	if err != nil {
 		const tail = 1000 // the error shows only this many bytes, because `raftboard work` prints a line for each item
 		err = fmt.Errorf("%s: %w\n%s", filepath.Base(cmd.Path), err, stderr.Bytes()[max(0, stderr.Len()-tail):])
 	}

@@ -147,7 +147,8 @@ func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
 func explainFiles(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == boardpb.FieldAssigned && r.Holder == newerWorkers:
-		if message = r.Key + " has files"; r.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT {
+		message = r.Key + " has files"
+		if r.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT {
 			message = "nothing to claim: the ready items of " + r.Key + " have files"
 		}
 		return message + ", which only " + newerWorkers + " can take", "upgrade this worker; over HTTP, send the header Raftboard-Attachments: true and download the files"

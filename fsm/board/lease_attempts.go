@@ -59,7 +59,8 @@ func limitsAttempt(o interface {
 // describeAttempt adds to a grant why its item came back, and how long the attempt may take.
 func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	r.FinishOnly = l.GetFinishOnly()
-	if r.Retried = l.GetRetried(); l.GetTimeLimitMs() > 0 {
+	r.Retried = l.GetRetried()
+	if l.GetTimeLimitMs() > 0 {
 		r.TimeLimitInMs = max(1, state.TimeLimitEnd(l)-x.T())
 	}
 }
@@ -113,7 +114,8 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 	}
 	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, Because(reason, o.Reason)))
 	if next.State == free {
-		if next.Reason = ""; ms > 0 {
+		next.Reason = ""
+		if ms > 0 {
 			next.FreeTMs = x.T() + ms
 		}
 		x.PutLease(next)

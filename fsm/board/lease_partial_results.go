@@ -21,7 +21,8 @@ func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 	next := state.CloneLease(l)
 	refs, omitted := &next.PartialRefs, &next.PartialOmitted
 	// A late write belongs to an earlier attempt, and is listed there if the item still lists that attempt.
-	if late = l.State != held || l.Generation != claim.Generation; late {
+	late = l.State != held || l.Generation != claim.Generation
+	if late {
 		i := slices.IndexFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == claim.Generation })
 		if i < 0 {
 			return true

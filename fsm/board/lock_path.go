@@ -220,7 +220,8 @@ func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		}
 	case r.Outcome != boardpb.Outcome_OUTCOME_CANCELLED:
 		// The paths were not granted. List what is in their way, unless the request still waits.
-		if r.Holder = k.Who; r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
+		r.Holder = k.Who
+		if r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
 			r.Locks = lockObstacles(x, keys, endOfLine, state.LocksNamed)
 		}
 		explainLock(r)

@@ -12,7 +12,8 @@ import (
 var unlockPathsOp = newOp(operation[*boardpb.UnlockPaths]{level: state.Level3, role: writers, surface: leaseSurface, apply: unlockPaths,
 	check: func(o *boardpb.UnlockPaths) *boardpb.Result { return CheckLockPaths(o.Paths, 1, state.MaxLockPaths) },
 	recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-		if recallTally(x, k, r); k.Outcome == boardpb.Outcome_OUTCOME_OK {
+		recallTally(x, k, r)
+		if k.Outcome == boardpb.Outcome_OUTCOME_OK {
 			r.Next, r.Limit = k.Number, 0
 			r.Locks, _ = locksOfOthers(x, x.Command().GetUnlockPaths())
 		}
@@ -88,7 +89,8 @@ func locksOfOthers(x *state.Txn, o *boardpb.UnlockPaths) (first []*boardpb.PathL
 	named := slices.DeleteFunc(distinctLockKeys(o.Paths), func(key string) bool { return key == state.RootLock })
 	eachOverlapping(x, named, func(l *boardpb.Lease) bool {
 		if !seen[l.Key] && !mayUnlock(x, l) {
-			if seen[l.Key] = true; len(first) < state.LocksNamed {
+			seen[l.Key] = true
+			if len(first) < state.LocksNamed {
 				first = append(first, describeLock(x, l))
 			}
 		}

@@ -37,7 +37,8 @@ func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 		return
 	}
 	m = state.CloneMember(m)
-	if m.Gone = true; lost {
+	m.Gone = true
+	if lost {
 		m.GoneRev, m.SeenWallMs = x.Rev(), max(m.SeenWallMs, LastCallWallMs(x, l))
 	} else {
 		m.SeenWallMs = x.Wall()

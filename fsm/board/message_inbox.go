@@ -48,7 +48,8 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 		// Only the latest attempt at an item may mark messages, so that an earlier attempt hides none from its successor.
 		if last > 0 && mostAhead <= state.MaxPresent && isCallersLatest(x, a) {
 			w, isNew := x.AttemptPositionWith(a, o.ThroughMessage, o.Messages)
-			if positions, mostAhead = append(positions, w), max(mostAhead, len(w.PresentAbove)); isNew {
+			positions, mostAhead = append(positions, w), max(mostAhead, len(w.PresentAbove))
+			if isNew {
 				bytes += state.WatermarkBytes
 			}
 		}

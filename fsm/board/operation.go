@@ -193,7 +193,8 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 		level = state.Level6
 	}
 	eachOperation(c, func(op *descriptor, o any) {
-		if level = max(level, op.level); op.usesLevel2(o) {
+		level = max(level, op.level)
+		if op.usesLevel2(o) {
 			level = max(level, state.Level2)
 		}
 		if op.usesLevel3(o) {

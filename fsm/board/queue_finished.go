@@ -31,7 +31,8 @@ func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 			return ""
 		}
 	case boardpb.EndedBy_ENDED_BY_RELEASED:
-		if keepsOutput = c.GetRelease().GetKeepsOutput(); c.GetRelease().GetNeedsJob() {
+		keepsOutput = c.GetRelease().GetKeepsOutput()
+		if c.GetRelease().GetNeedsJob() {
 			return ""
 		}
 	case boardpb.EndedBy_ENDED_BY_CANCELLED:

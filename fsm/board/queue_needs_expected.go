@@ -30,7 +30,8 @@ func listMark(x *state.Txn) uint64 {
 func expectedOf(l *boardpb.Lease, mark uint64) (at int, ofNoList uint32) {
 	at, ofNoList = -1, l.ExpectedDependents
 	for i, list := range l.ExpectedBy {
-		if ofNoList -= min(ofNoList, uint32(list)); list>>32 == mark>>32 {
+		ofNoList -= min(ofNoList, uint32(list))
+		if list>>32 == mark>>32 {
 			at = i
 		}
 	}
@@ -99,9 +100,11 @@ func dependentArrived(x *state.Txn, item *boardpb.Item) {
 			continue
 		}
 		next := state.CloneLease(need)
-		if next.ExpectedDependents--; at >= 0 {
+		next.ExpectedDependents--
+		if at >= 0 {
 			next.ExpectedBy = slices.Clone(need.ExpectedBy)
-			if next.ExpectedBy[at]--; uint32(next.ExpectedBy[at]) == 0 {
+			next.ExpectedBy[at]--
+			if uint32(next.ExpectedBy[at]) == 0 {
 				next.ExpectedBy = slices.Delete(next.ExpectedBy, at, at+1)
 			}
 		}

@@ -94,7 +94,8 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			r = existsAlready(x, item.Key)
 		default:
 			r = postItem(x, item, progress.expectedDependents(x, item, row))
-			if progress.mark(row, true); len(item.Needs)+len(item.After) > 0 {
+			progress.mark(row, true)
+			if len(item.Needs)+len(item.After) > 0 {
 				waiting = append(waiting, item.Key)
 			}
 		}
@@ -152,7 +153,8 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	different := wasNeverPosted || input != nil && !isInput(input, item.Value, item.Attachments)
 	tally.Existing++
 	if different {
-		if tally.Different++; tally.Different == 1 {
+		tally.Different++
+		if tally.Different == 1 {
 			tally.FirstDifferent = uint64(i)
 		}
 	}
@@ -256,7 +258,8 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 			r.FailedOp = new(uint32(i))
 			return r
 		}
-		if needs += len(item.Needs) + len(item.After); needs > state.MaxEnqueueNeeds {
+		needs += len(item.Needs) + len(item.After)
+		if needs > state.MaxEnqueueNeeds {
 			return bad("needs", "the items have more than %d needs together; send fewer items at a time", state.MaxEnqueueNeeds)
 		}
 	}

@@ -51,7 +51,8 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 			x.Budget().Spend(budget.Read)
 			consider(key, o)
 		}
-		if scanned++; scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= perStep || x.Budget().Spent() {
+		scanned++
+		if scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= perStep || x.Budget().Spent() {
 			out.Key = key
 		}
 		return out.Key == ""
@@ -142,7 +143,8 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 		p.tally.Needed++
 		return
 	}
-	if p.tally.PurgedResults++; !p.dryRun {
+	p.tally.PurgedResults++
+	if !p.dryRun {
 		p.x.NoteLostResults(key)
 	}
 	p.remove(key)

@@ -142,7 +142,8 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	}
 	next := x.CloneLease(x.Lease(l.Key))
 	// Keep the record of an earlier retry, because its note still says what to do better.
-	if next.Reason = ""; next.Retried == nil {
+	next.Reason = ""
+	if next.Retried == nil {
 		next.Retried = retried(x, next, note)
 	}
 	next.Previous = slices.Clone(next.Previous)

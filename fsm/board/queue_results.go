@@ -53,7 +53,8 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 			items = append(items, item)
 		}
 		last = key
-		if scanned++; scanned == scanMost {
+		scanned++
+		if scanned == scanMost {
 			next = key
 		}
 		return next == ""

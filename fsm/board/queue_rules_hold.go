@@ -54,7 +54,8 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	if r.Counts.Ready == 0 {
 		return
 	}
-	if describeHold(x, r, x.PatternHold(p, spaces, claimant(x))); r.Field != "" {
+	describeHold(x, r, x.PatternHold(p, spaces, claimant(x)))
+	if r.Field != "" {
 		return
 	}
 	// The caller does not support attachments, and would have got another answer if it did. So the item is left to newer
@@ -76,7 +77,8 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	r.Open = x.Command().GetClaimNext() != nil && x.IsOpen(p)
 	if spaces, _ := leasedSpaces(x.Schema(), p); isHeldBack(r) {
 		if hold := x.PatternHold(p, spaces, claimant(x)); hold.Why == r.Field {
-			if r.Rule = hold.Rule.Pattern; hold.Budget != nil {
+			r.Rule = hold.Rule.Pattern
+			if hold.Budget != nil {
 				describeHold(x, r, hold)
 			}
 		}

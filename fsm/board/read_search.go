@@ -259,7 +259,8 @@ func (s *search) match(key string) Match {
 	l := s.b.Lease(key)
 	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
 	if k := s.b.Key(key); k.Live() {
-		if m.Entry = k.NewestHeader(); s.matched.GetKey() == key {
+		m.Entry = k.NewestHeader()
+		if s.matched.GetKey() == key {
 			m.Matched = s.matched
 		} else if s.Text != "" {
 			m.Matched = s.versionWithText(key, k)

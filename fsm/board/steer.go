@@ -178,7 +178,8 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 // read a longer list when it restores a backup. The general code has copied those two fields to r.Limit and r.Got, so this
 // function clears them there.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-	if recallTally(x, k, r); r.Tally != nil && x.Command().GetRetryItems() != nil {
+	recallTally(x, k, r)
+	if r.Tally != nil && x.Command().GetRetryItems() != nil {
 		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0
 		r.Tally.Withdrawn, r.Got = k.Got, 0
 	} else if r.Tally != nil {

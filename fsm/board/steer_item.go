@@ -94,7 +94,8 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 	next := x.CloneLease(x.Lease(l.Key))
 	next.HasAttachments = len(w.files) > 0
 	// The author of the input normally counts as the poster. So Poster is set only if somebody else has written the new input.
-	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
+	next.PostedVersion, next.Poster = r.Version, ""
+	if poster != Caller(x) {
 		next.Poster = poster
 	}
 	if differs && x.AtLevel(state.Level4) {
@@ -118,7 +119,8 @@ func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
 	l.Retries = retryfor.AfterCutPause(l, x.T())
 	// A suspended job's wait times out only when a delay ends. So if the wait has no timeout, even an ms of 0 must set a delay.
 	needsTimeout := l.Wait != "" && l.FreeTMs == 0
-	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 && !needsTimeout {
+	l.FreeTMs, l.DelayMs = 0, 0
+	if ms == 0 && !needsTimeout {
 		return
 	}
 	l.FreeTMs = x.T() + ms

@@ -46,7 +46,8 @@ func checkWaitFor(o *boardpb.WaitFor) *boardpb.Result {
 	size, patterns := 0, 0
 	for i, item := range o.Items {
 		p, why := state.ParsePattern(item)
-		switch size += len(item); {
+		size += len(item)
+		switch {
 		case why != "":
 			return bad("items", "%+q is neither a key nor a pattern: %s", clip(item), why)
 		case i > 0 && item <= o.Items[i-1]:

@@ -111,7 +111,8 @@ func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 	case questionEvent:
 		// Questions are messages, so the board needs a transcript. The pattern must match the names of agents, and not look
 		// like a key.
-		if r = Has(x.Settings(), transcriptSurface); strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
+		r = Has(x.Settings(), transcriptSurface)
+		if strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
 			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
 		}
 	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, stalledEvent:

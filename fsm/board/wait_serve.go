@@ -154,7 +154,8 @@ func claimAllOrNone(x *state.Txn, o *boardpb.Claim) *boardpb.Result {
 		if l := x.Lease(key); l != nil && me.holds(l) {
 			continue
 		}
-		if holds++; holds > state.MaxLeases {
+		holds++
+		if holds > state.MaxLeases {
 			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Key: key, Got: state.MaxLeases, Limit: state.MaxLeases}
 		}
 	}

@@ -74,8 +74,10 @@ func whyAfter(b *state.Board, entry string) WhyRow {
 	items, pending, first := 0, 0, ""
 	b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
 		if state.Covers(p, l) {
-			if items++; l.Pending() {
-				if pending++; first == "" {
+			items++
+			if l.Pending() {
+				pending++
+				if first == "" {
 					first = strings.Clone(l.Key)
 				}
 			}
@@ -176,11 +178,13 @@ func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		return len(keys) <= whyWaiting
 	}
-	if b.Dependents(l, collect); l.Dependents > 0 {
+	b.Dependents(l, collect)
+	if l.Dependents > 0 {
 		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d (%s)", l.Dependents,
 			SomeOf(keys[:min(len(keys), whyWaiting)], uint64(l.Dependents)))})
 	}
-	if keys = nil; l.Pending() {
+	keys = nil
+	if l.Pending() {
 		b.Followers(l, collect)
 	}
 	if len(keys) > whyWaiting {

@@ -190,7 +190,8 @@ func stillAwaited(b *state.Board, l *boardpb.Lease, limit int) (keys []string) {
 	}
 	scanned := 0
 	b.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
-		if scanned++; a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && b.Scope().Reaches(a.Item) {
+		scanned++
+		if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && b.Scope().Reaches(a.Item) {
 			keys = append(keys, a.Item)
 		}
 		return len(keys) < limit && scanned < awaitedScan

@@ -165,7 +165,8 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 	}
 	if !s.joins || !s.metRetry {
 		r := s.claim(x)
-		if s.metRetry = s.metRetry || grantsRetry(r); !s.joins || !s.metRetry {
+		s.metRetry = s.metRetry || grantsRetry(r)
+		if !s.joins || !s.metRetry {
 			return r
 		}
 		x.Discard()
@@ -178,7 +179,8 @@ func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
 	with := ""
 	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
 		// If this batch has granted nothing to the loop yet, the job's first item came from a separate claim that waited.
-		if with = s.newestKey; s.newestLoop != s.one.Loop {
+		with = s.newestKey
+		if s.newestLoop != s.one.Loop {
 			with = newestItem(x, s.one.Loop)
 		}
 	}
@@ -241,7 +243,8 @@ func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 			return // Touch would change nothing
 		}
 	}
-	if Touch(x, r); own {
+	Touch(x, r)
+	if own {
 		// If the batch has neither a sequence number nor an idempotency key, Touch reports each lost lease only once. The later
 		// Touch for the whole batch would then miss these, so save them for its answer.
 		if c.Seq == 0 && c.IdempotencyKey == "" {

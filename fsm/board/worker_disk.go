@@ -97,7 +97,8 @@ func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boa
 	isStranded := strandedTest(b)
 	count := func(l, cause *boardpb.Lease) {
 		if cause != nil && leaseinfo.IsWorkFor(l, principal) {
-			if n++; example == nil {
+			n++
+			if example == nil {
 				example = state.CloneLease(cause)
 			}
 		}

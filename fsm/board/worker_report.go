@@ -64,7 +64,8 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 			r = attempts.Store(x, a)
 		}
 		if r != nil {
-			if r.Generation = a.GetGeneration(); len(a.GetKey()) <= state.MaxKeyBytes {
+			r.Generation = a.GetGeneration()
+			if len(a.GetKey()) <= state.MaxKeyBytes {
 				r.Key = a.GetKey()
 			}
 			out.Results = append(out.Results, Explain(r))

@@ -46,7 +46,8 @@ func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 		if named[step.Name] {
 			return bad("steps", "%q stands twice", step.Name)
 		}
-		if named[step.Name], size = true, size+len(step.Value); len(step.Value) > 0 {
+		named[step.Name], size = true, size+len(step.Value)
+		if len(step.Value) > 0 {
 			if r := checkValue("value", step.Value); r != nil {
 				return r
 			}

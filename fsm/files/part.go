@@ -22,7 +22,8 @@ func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
 	}
 	end, room := 0, int(min(o.MaxBytes, 1<<30))
 	for line := range strings.Lines(string(r.Value)) {
-		if room -= len(line) + lineNumberBytes; room < 0 && end > 0 {
+		room -= len(line) + lineNumberBytes
+		if room < 0 && end > 0 {
 			break
 		}
 		end += len(line)

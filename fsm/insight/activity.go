@@ -41,8 +41,10 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 	out := Activity{Window: w, StepMs: (w.NowMs - w.FromMs + steps - 1) / steps}
 	// day is a copy of the answer, which is still empty, for the second source. now holds the present counts of the items.
 	day, now := out, countItems(b, items.pattern)
-	if out.readEvents(items, newDepth(b, now)); out.Truncated && out.StepMs%dayhistory.MinuteMs == 0 {
-		if day.readDay(items, newDepth(b, now)); day.Points != nil && day.FromMs < out.FromMs {
+	out.readEvents(items, newDepth(b, now))
+	if out.Truncated && out.StepMs%dayhistory.MinuteMs == 0 {
+		day.readDay(items, newDepth(b, now))
+		if day.Points != nil && day.FromMs < out.FromMs {
 			out = day
 		}
 	}

@@ -54,7 +54,8 @@ func (d *depth) undo(ev *boardpb.Event) {
 		d.posted[ev.Key] = ev.Version > 0 && (!d.anyDeleted || d.isPosted(ev))
 	case boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_FORCE_RELEASE, boardpb.Kind_KIND_LEASE_EXPIRED, boardpb.Kind_KIND_FAIL:
 		d.held++
-		if d.posted[ev.Key] = d.isPosted(ev); d.posted[ev.Key] {
+		d.posted[ev.Key] = d.isPosted(ev)
+		if d.posted[ev.Key] {
 			d.waiting--
 		}
 	case boardpb.Kind_KIND_UNPARK:

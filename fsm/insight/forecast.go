@@ -101,7 +101,8 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 	default:
 		return
 	}
-	if p.settled = enough && !isRecent; p.settled {
+	p.settled = enough && !isRecent
+	if p.settled {
 		return
 	}
 	if !strings.HasPrefix(ev.Key, p.prefix) || !p.pattern.Match(ev.Key) {
@@ -114,7 +115,8 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 		}
 	}
 	// Every event extends the slow sample. The recent sample is the same until the events get older than recentMs.
-	if p.slow = (sample{p.slow.endings + endings, ev.WallMs}); isRecent {
+	p.slow = (sample{p.slow.endings + endings, ev.WallMs})
+	if isRecent {
 		p.recent = p.slow
 	}
 }

@@ -86,7 +86,8 @@ func (t *template) addLine(line, key string) {
 		case n == 0:
 			// No word starts here, so take one byte. A control character becomes a space. A run of spaces shrinks to one,
 			// because numbers are often padded.
-			if n = 1; !strings.HasPrefix(line, "  ") {
+			n = 1
+			if !strings.HasPrefix(line, "  ") {
 				*t = append(*t, max(line[0], ' '))
 			}
 		case beginsWithKey(line, key):

@@ -80,7 +80,8 @@ func timeOfGrant(r *boardpb.QueueRule, n uint64, nowT int64) float64 {
 	var freeInMs int64
 	newer := uint64(0) // the newest grants hold the last places
 	for i := len(r.Grants) - 1; i >= 0; i-- {
-		if newer += uint64(r.Grants[i].Count); place+newer >= places {
+		newer += uint64(r.Grants[i].Count)
+		if place+newer >= places {
 			freeInMs = max(0, r.Grants[i].TMs+r.Rate.PerMs-nowT)
 			break
 		}

@@ -129,7 +129,8 @@ func (all agentsByName) addHoldings(b *state.Board) {
 	})
 	b.PathLocks("", func(l *boardpb.Lease) bool {
 		a := all.get(l.Owner)
-		if a.Locks++; len(a.Paths) < listedPerAgent {
+		a.Locks++
+		if len(a.Paths) < listedPerAgent {
 			locked, _ := boardpb.LockPath(l.Key) // this cannot fail, because the board made the key
 			a.Paths = append(a.Paths, locked)
 		}

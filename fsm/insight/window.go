@@ -36,7 +36,8 @@ func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
 	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs, 0
 	w.Truncated = oldestRev > 1
 	b.PeekChangesBack(func(ev *boardpb.Event) bool {
-		switch walked++; {
+		walked++
+		switch {
 		case ev.WallMs <= w.FromMs:
 			w.Truncated = false
 			return false

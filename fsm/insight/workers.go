@@ -129,7 +129,8 @@ func (all workersByName) count(ev *boardpb.Event) {
 		w.Done++
 	case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
 		w = all.get(ev.Holder)
-		if w.Failed++; w.LastError == nil {
+		w.Failed++
+		if w.LastError == nil {
 			w.LastError = &WorkerError{Key: ev.Key, WallMs: ev.WallMs, generation: ev.Generation}
 		}
 	default:

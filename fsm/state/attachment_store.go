@@ -17,8 +17,8 @@ import (
 // AwaitedBy lists those for which it was uploaded, and which have not attached it yet.
 
 var (
-	uploadTable     = new(plainTable[*boardpb.Upload])     // constant: by id
-	storedFileTable = new(plainTable[*boardpb.StoredFile]) // constant: by hash
+	uploadTable     = new(plainTable[*boardpb.Upload])     // constant: the table, indexed by id
+	storedFileTable = new(plainTable[*boardpb.StoredFile]) // constant: the table, indexed by hash
 )
 
 // storedFileMemory is the price of both kinds of record in the memory budget. With one price, a record of one kind can
@@ -142,7 +142,8 @@ func (x *Txn) noteAttached(files []*boardpb.Attachment) {
 		if f == nil || uses && !awaits {
 			continue
 		}
-		if f = proto.CloneOf(f); !uses {
+		f = proto.CloneOf(f)
+		if !uses {
 			f.Boards = slices.Insert(f.Boards, at, x.b.name)
 		}
 		// A file that was uploaded for this board counts against its limit already.

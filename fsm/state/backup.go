@@ -140,7 +140,8 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r.GetFollowUp().GetKind() > stepsLeft {
 		return nil, nil
 	}
-	if r = without(b.level6, r); b.level >= Level5 {
+	r = without(b.level6, r)
+	if b.level >= Level5 {
 		return r, nil
 	}
 	if isLeftOutBelowLevel5(r) {
@@ -152,7 +153,8 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r = withoutBudgets(b.level5, r); r == nil {
 		return nil, nil
 	}
-	if r = without(b.level5, r); b.level >= Level4 {
+	r = without(b.level5, r)
+	if b.level >= Level4 {
 		return r, nil
 	}
 	if r.GetFollowUp() != nil {

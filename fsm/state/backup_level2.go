@@ -70,7 +70,8 @@ func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 			case is(d):
 				found = append(found, d)
 			case d.Message() != nil:
-				if holders[d.Message()] = append(holders[d.Message()], d); len(holders[d.Message()]) == 1 {
+				holders[d.Message()] = append(holders[d.Message()], d)
+				if len(holders[d.Message()]) == 1 {
 					todo = append(todo, d.Message())
 				}
 			}
@@ -78,7 +79,8 @@ func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 	}
 	for ; len(found) > 0; found = found[1:] {
 		m := found[0].ContainingMessage()
-		if f.leads[m] = append(f.leads[m], found[0]); len(f.leads[m]) == 1 {
+		f.leads[m] = append(f.leads[m], found[0])
+		if len(f.leads[m]) == 1 {
 			found = append(found, holders[m]...)
 		}
 	}
@@ -105,7 +107,8 @@ func (f *fieldFilter) each(m protoreflect.Message, visit func(protoreflect.Messa
 // without returns m if it sets none of the fields, and otherwise a copy in which they are unset.
 func without[M proto.Message](f *fieldFilter, m M) M {
 	found := false
-	if f.each(m.ProtoReflect(), func(protoreflect.Message, protoreflect.FieldDescriptor) { found = true }); found {
+	f.each(m.ProtoReflect(), func(protoreflect.Message, protoreflect.FieldDescriptor) { found = true })
+	if found {
 		m = proto.CloneOf(m)
 		f.each(m.ProtoReflect(), protoreflect.Message.Clear)
 	}

@@ -9,7 +9,8 @@ func (b *Board) PeekChangesBack(each func(*boardpb.Event) bool) {
 	ev := new(boardpb.Event)
 	for o := b.changes.next; o > b.changes.first; o-- {
 		r := reader{b: b.changes.block(o - 1).textAt((o - 1) % blockSize), share: true}
-		if r.event(ev); !each(ev) {
+		r.event(ev)
+		if !each(ev) {
 			return
 		}
 	}

@@ -28,7 +28,7 @@ import (
 //   - Reads of the queue wait for up to a second, and then show how far the change has got.
 //   - The setting keep_done removes no done items.
 
-var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: by kind and key, which is the order in which they run
+var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: the table, indexed by kind and key, which is the order in which they run
 
 // The kinds of follow-up. FollowUp in board.proto says what each has left to do.
 const (
@@ -152,7 +152,8 @@ func (x *Txn) AdvanceFollowUps() {
 		// Of a kind that is numbered after triggersLeft, a commit takes only one follow-up.
 		return len(advancing) < followUpsPerCommit && r.newest().Kind <= triggersLeft
 	})
-	switch x.settling = true; advancing[0].Kind {
+	x.settling = true
+	switch advancing[0].Kind {
 	case countLeft:
 		x.countGroups(advancing)
 		return
@@ -215,7 +216,8 @@ func (x *Txn) walkKeys(pairs *stringSet, head, from string, each func(key string
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
 		key, found := strings.CutPrefix(pair, prefix)
-		if x.s.budget.Spend(budget.Key); found && !each(key) {
+		x.s.budget.Spend(budget.Key)
+		if found && !each(key) {
 			next = key
 		}
 		return found && next == ""

@@ -23,7 +23,8 @@ func (x *Txn) newGroup(p Pattern) *afterGroup {
 		return 0
 	})
 	// If the budget ran out, the follow-up counts from the start again, so that it can share one pass with other new groups.
-	if g.partial = next != ""; g.partial {
+	g.partial = next != ""
+	if g.partial {
 		g.counts = afterCounts{}
 		x.putFollowUp(&boardpb.FollowUp{Kind: countLeft, Key: p.text, From: p.Prefix()})
 	}
@@ -42,7 +43,8 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 			at.newest().now.readLease(l)
 		}
 		unread = false
-		if x.s.budget.Spend(budget.Read / 2); g.partial && x.b.space(l.Key) != nil {
+		x.s.budget.Spend(budget.Read / 2)
+		if g.partial && x.b.space(l.Key) != nil {
 			g.count(&g.counts, l, +1)
 		}
 	}
@@ -78,7 +80,8 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 			together = append(together, f)
 		}
 	}
-	if x.s.budget.Spend(budget.Read * len(advancing)); len(together) == 0 {
+	x.s.budget.Spend(budget.Read * len(advancing))
+	if len(together) == 0 {
 		return
 	}
 	next := x.countFrom(first.Prefix(), advancing[0].From, groups.matching)
@@ -86,7 +89,8 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 		p, _ := ParsePattern(f.Key)
 		g := groups.get(p)
 		g.countedBelow, g.partial = next, g.partial && next != ""
-		if x.resumeAt(f, next); next == "" {
+		x.resumeAt(f, next)
+		if next == "" {
 			x.postponeFollowers(f.Key, false)
 		}
 	}
@@ -127,7 +131,8 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 		l := x.Lease(key)
 		x.s.budget.Spend(changePrice(l))
 		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger post into the pattern.
-		if x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched)); f.Recheck {
+		x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched))
+		if f.Recheck {
 			x.seekFeeder(key)
 		}
 		return true

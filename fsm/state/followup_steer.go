@@ -11,7 +11,7 @@ import (
 // record, Steered, counts the items that the command has changed. It may outlast the command, so that the caller can still
 // fetch the counts.
 
-var steeredTable = new(plainTable[*boardpb.Steered]) // constant: by id
+var steeredTable = new(plainTable[*boardpb.Steered]) // constant: the table, indexed by id
 
 // maxSteered bounds the records of counts that callers have not fetched.
 const maxSteered = 64
@@ -82,7 +82,8 @@ func (x *Txn) Steered(id string) *boardpb.Steered {
 // PutSteered stores the counts of a command. If the board has too many such records, it drops the oldest, whose caller has
 // presumably gone.
 func (x *Txn) PutSteered(v *boardpb.Steered) {
-	if v.Rev = x.Head(); x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
+	v.Rev = x.Head()
+	if x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
 		var oldest *boardpb.Steered
 		steeredTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Steered]) bool {
 			// v may be a copy of another record, stored under that record's id plus a suffix. That other record must not be

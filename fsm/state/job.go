@@ -273,7 +273,8 @@ var errAbandoned = errors.New("the job was abandoned")
 // spend counts work. The meter of a reader is nil, and spend then does nothing.
 func (m *meter) spend(units int) {
 	if m != nil {
-		if m.spent += uint64(units); m.until != 0 {
+		m.spent += uint64(units)
+		if m.until != 0 {
 			m.suspendIfUsedUp()
 		}
 	}

@@ -95,7 +95,8 @@ func (m *patternMap[V]) count(ends patternEnds, n int) {
 		i, m.lengths = len(m.lengths), append(m.lengths, endLengths{prefix: len(ends.prefix), suffix: len(ends.suffix)})
 	}
 	m.lengths[i].hashBits[ends.hashByte()/64] |= 1 << (ends.hashByte() % 64)
-	if m.lengths[i].patterns += n; m.lengths[i].patterns == 0 {
+	m.lengths[i].patterns += n
+	if m.lengths[i].patterns == 0 {
 		m.lengths = slices.Delete(m.lengths, i, i+1)
 	}
 }
@@ -115,7 +116,8 @@ func (m *patternMap[V]) matching(key string, each func(V)) (work int) {
 		}
 		work += 1 + len(candidates)
 		for _, one := range candidates {
-			if m.meter.spend(1); one.pattern.Match(key) {
+			m.meter.spend(1)
+			if one.pattern.Match(key) {
 				each(one.value)
 			}
 		}

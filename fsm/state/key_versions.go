@@ -72,7 +72,8 @@ func (s Entries) Messages() []*boardpb.Entry {
 func (s Entries) Any(test func(*boardpb.Entry) bool) bool {
 	var e boardpb.Entry
 	for i := range s.list {
-		if s.Read(i, &e); test(&e) {
+		s.Read(i, &e)
+		if test(&e) {
 			return true
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // is "spared": it moves to sparedTable, and goes on counting against the board's size cap. While a replaced version is named and
 // still in the history, it is listed in board.named instead of board.old, where a full board looks for versions to give up.
 
-var sparedTable = new(plainTable[*packed]) // constant: by key and version; their digests are the table's
+var sparedTable = new(plainTable[*packed]) // constant: the table, indexed by key and version; their digests are the table's
 
 func sparedPrefix(key string) string              { return key + "\x00" }
 func sparedKey(key string, version uint64) string { return sparedPrefix(key) + numberKey(version) }

@@ -85,7 +85,8 @@ func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
 	if len(g.byRecord) == 0 || d.T < g.floor {
 		g.floor, g.exact = d.T, true
 	}
-	if g.byRecord[stored] = (newGrant{b, d.T}); len(g.byRecord) == maxNewGrants {
+	g.byRecord[stored] = (newGrant{b, d.T})
+	if len(g.byRecord) == maxNewGrants {
 		s.sortGrants()
 	}
 }

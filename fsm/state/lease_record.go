@@ -10,7 +10,7 @@ import (
 // file stores, loads and decodes those records. Most done items are "folded": one compact record stands for all three of their
 // states, which are ready, held and done (see record_folded.go).
 
-var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: by key
+var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: the table, indexed by key
 
 // storedLease is a lease record as its table holds it. Its zero value is no record.
 type storedLease struct {
@@ -114,7 +114,8 @@ func (x *Txn) LeaseBefore(key string) *boardpb.Lease {
 		return u.list[*place].lease
 	}
 	l := x.s.leases.next()
-	if p.readLease(l); len(u.list) > math.MaxUint8 {
+	p.readLease(l)
+	if len(u.list) > math.MaxUint8 {
 		clear(u.list)
 		u.list = u.list[:0]
 	}

@@ -249,7 +249,8 @@ func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 // hasField tells whether a message sets a field, at any depth, that passes the test "is".
 func hasField(m protoreflect.Message, is func(protoreflect.FieldDescriptor) bool) (found bool) {
 	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch found = is(d); {
+		found = is(d)
+		switch {
 		case found, d.Message() == nil: // there is no need, or no nested message, to descend into
 		case d.IsList():
 			for i := 0; i < v.List().Len() && !found; i++ {

@@ -36,7 +36,8 @@ func (c *followerCounts) add(entry string, n int) {
 		*c = followerCounts{}
 	}
 	// entry may point into a stored record. The clone keeps the map from holding that record in memory.
-	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 {
+	(*c)[strings.Clone(entry)] += n
+	if (*c)[entry] == 0 {
 		delete(*c, entry)
 	}
 }
@@ -76,7 +77,8 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	// A follower that is new, retried or edited joins the runs of its patterns (see lineage_runs.go). Unless it is new, it also
 	// forgets what the last search for a feeder has found.
 	if len(l.After) > 0 && (cameBack(old, l) || !slices.Equal(old.GetAfter(), l.After)) {
-		if x.joinRuns(l); old.GetPosted() {
+		x.joinRuns(l)
+		if old.GetPosted() {
 			lineage.Change(l, func(v *boardpb.Lineage) {
 				v.AfterPos, v.Feeder, v.NoFeeder, v.Gaps.Feeders = x.NextQueuePos(), "", false, 0
 			})

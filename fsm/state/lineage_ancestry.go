@@ -21,7 +21,7 @@ import (
 // the version itself rests on something. So if a removed version has no Ancestry, there are two readings. If it is cited, nothing
 // is known of it. If it is only listed in an Ancestry, it rested on nothing and is known to be valid.
 
-var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: by ref
+var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: the table, indexed by ref
 
 const (
 	// An Ancestry lists at most maxListedInputs items for the patterns that its item comes after. For a larger pattern it stores
@@ -87,7 +87,8 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 		}
 	}
 	slices.Sort(v.Refs)
-	if v.Refs = slices.Compact(v.Refs); !isEmptyAncestry(v) {
+	v.Refs = slices.Compact(v.Refs)
+	if !isEmptyAncestry(v) {
 		ancestryTable.put(x, v.Ref, v, false)
 	}
 }
@@ -129,7 +130,8 @@ func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bo
 	}
 	*room -= left
 	x.ItemKeys(g.pattern.Prefix(), func(key string, _ boardpb.ItemStatus) bool {
-		if scanned++; g.pattern.Match(key) && Covers(g.pattern, x.Lease(key)) {
+		scanned++
+		if g.pattern.Match(key) && Covers(g.pattern, x.Lease(key)) {
 			each(x.Lease(key))
 			left--
 		}
@@ -172,7 +174,8 @@ func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 	index := &b.lineage.ancestry
 	index.memory += sign * (ancestryMemory + len(v.Ref) + (linkMemory+len(v.Ref))*len(v.Refs) + 2*textBytes(v.Refs) + int(NeedsBytes(v.Patterns)))
 	for _, ref := range v.Refs {
-		if b.meter.spend(1); sign > 0 {
+		b.meter.spend(1)
+		if sign > 0 {
 			index.naming.add(ref, v.Ref)
 		} else {
 			index.naming.remove(ref, v.Ref)

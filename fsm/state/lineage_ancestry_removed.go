@@ -140,7 +140,8 @@ func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	}
 	var invalid []string
 	for i, todo := 0, []string{keyRef(splitRef(l.ResultRef))}; i < min(len(todo), maxInherited); i++ {
-		if x.s.budget.Spend(2 * budget.Read); x.Invalidation(todo[i]) != nil {
+		x.s.budget.Spend(2 * budget.Read)
+		if x.Invalidation(todo[i]) != nil {
 			invalid = append(invalid, strings.Clone(todo[i]))
 		} else if len(todo) < maxInherited {
 			todo = append(append(todo, x.b.citesOf(todo[i])...), x.b.ancestryOf(todo[i]).GetRefs()...)

@@ -48,7 +48,8 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	follower := x.Lease(f.Key)
 	if len(activeAfter(follower)) == 0 {
 		// f.Key is not a pending follower. With Recheck set, f only asks for all followers to search again (see setFeeder).
-		if x.endFollowUp(f); f.Recheck {
+		x.endFollowUp(f)
+		if f.Recheck {
 			x.RecheckFeeders()
 		}
 		return
@@ -96,7 +97,8 @@ func (x *Txn) setFeeder(follower *boardpb.Lease, feeder string, hasNone bool, pa
 	lineage.Change(follower, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
 	// A follower whose pattern has had no item yet is stuck unless it has a feeder. So when it gains or loses its feeder, the
 	// feeders that wait for it may become stuck or free, and all followers must search again.
-	if x.PutLease(follower); follower.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(follower) {
+	x.PutLease(follower)
+	if follower.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(follower) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
 	}
 }
@@ -140,7 +142,8 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			if workBefore := s.stuckWork; s.mustAwait(key, r.newest().now) {
 				// If the check for being stuck ran out of work, of which earlier feeders had used a part, the answer is in doubt.
 				// The next commit then judges this feeder again, with all of maxStuckWork.
-				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork {
+				found = key
+				if workBefore > 0 && s.stuckWork > maxStuckWork {
 					found, next = "", key
 				}
 			}

@@ -211,7 +211,8 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 			// RecheckFeeders uses an index that lacks the followers which this Txn has posted. They are handled here, once for
 			// each Txn.
 			for _, ch := range leaseTable.staged(x).list {
-				if x.s.budget.Spend(budget.Key); len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
+				x.s.budget.Spend(budget.Key)
+				if len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
 					x.seekFeeder(ch.key)
 				}
 			}

@@ -29,7 +29,8 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 		// gapsOf does not count feeders (see lineage_feeders.go), so the old count is kept. OutdatedRev is the rev at which the
 		// item was marked as outdated. It stays only if the item's trigger fired for an outdated result. Any other mark dates
 		// from this grant.
-		if gaps.Feeders = v.Gaps.Feeders; !lineage.CauseIsOutdated(v) {
+		gaps.Feeders = v.Gaps.Feeders
+		if !lineage.CauseIsOutdated(v) {
 			v.OutdatedRev = 0
 		}
 		v.Gaps = gaps
@@ -40,7 +41,8 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 // them under PerhapsGone. Otherwise it returns l.
 func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 	then, now := l.Lineage.GetGaps(), x.gapsOf(l)
-	if more = now.Gone+now.PerhapsGone > then.GetGone()+then.GetPerhapsGone(); more {
+	more = now.Gone+now.PerhapsGone > then.GetGone()+then.GetPerhapsGone()
+	if more {
 		l = x.CloneLease(l)
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.PerhapsGone = now.Gone + now.PerhapsGone - v.Gaps.Gone })
 	}
@@ -78,7 +80,8 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			if counted == nil {
 				counted = map[string]bool{}
 			}
-			if counted[source.Name] = true; gone {
+			counted[source.Name] = true
+			if gone {
 				gaps.Gone++
 			} else {
 				gaps.Parked++

@@ -102,7 +102,8 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 		v.CauseItem, v.CauseGeneration = l.Lineage.CauseItem, l.Lineage.CauseGeneration
 	}
 	change := func(user *boardpb.Lease) {
-		if x.s.budget.Spend(budget.Key); user.GetLineage().GetCauseItem() == l.Key && user.Lineage.CauseGeneration == l.Generation {
+		x.s.budget.Spend(budget.Key)
+		if user.GetLineage().GetCauseItem() == l.Key && user.Lineage.CauseGeneration == l.Generation {
 			x.s.budget.Spend(changePrice(user))
 			user = CloneLease(user)
 			lineage.Change(user, handDown)
@@ -222,7 +223,8 @@ func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
 	x.s.budget.Spend(2 * changePrice(user))
 	user = CloneLease(user)
 	lineage.Change(user, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = by, x.Head() })
-	if x.PutLease(user); isDone(user) {
+	x.PutLease(user)
+	if isDone(user) {
 		x.outdate(user)
 	}
 }

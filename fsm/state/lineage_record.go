@@ -34,7 +34,8 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 		e.str(text)
 	}
 	e.flag(v.NoFeeder)
-	if e.flag(v.Gaps != nil); v.Gaps != nil {
+	e.flag(v.Gaps != nil)
+	if v.Gaps != nil {
 		for _, n := range [...]uint64{v.Gaps.Gone, v.Gaps.PerhapsGone, v.Gaps.Parked, v.Gaps.Feeders} {
 			e.u64(n)
 		}
@@ -55,7 +56,8 @@ func (r *reader) lineage(l *boardpb.Lease) {
 			l.Previous[i].BlamesItem = true
 		}
 	}
-	if l.Lineage = nil; !r.has(lineageTag) {
+	l.Lineage = nil
+	if !r.has(lineageTag) {
 		return
 	}
 	l.Lineage = &boardpb.Lineage{Event: boardpb.TriggerEvent(r.u64()), CauseGeneration: r.u64(), RootPos: r.u64(), Depth: r.u32(), AfterPos: r.u64(),

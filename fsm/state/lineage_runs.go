@@ -17,7 +17,7 @@ import (
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
 // pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones.
 
-var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
+var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: the table, indexed by pattern
 
 const (
 	maxRuns       = 16
@@ -167,7 +167,8 @@ func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint
 func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 	entries := make([]string, 0, 4)
 	x.b.lineage.runs.patterns.matching(l.Key, func(p Pattern) {
-		if x.s.budget.Spend(budget.Key); Covers(p, l) {
+		x.s.budget.Spend(budget.Key)
+		if Covers(p, l) {
 			entries = append(entries, p.text)
 		}
 	})
@@ -195,7 +196,8 @@ func (x *Txn) endRuns(follower *boardpb.Lease) {
 		}
 		v := x.editRuns(entry)
 		// Retention need no longer keep those items. If no item was done in the newest run, that run serves as the next one.
-		if v.SparesAfterRev = lineage.StatusRev(follower); !v.Runs[len(v.Runs)-1].Begun {
+		v.SparesAfterRev = lineage.StatusRev(follower)
+		if !v.Runs[len(v.Runs)-1].Begun {
 			return
 		}
 		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(follower)})

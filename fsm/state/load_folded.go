@@ -30,7 +30,8 @@ func (p *Page) foldFirst(texts [][]byte) *packed {
 	room, e := &p.folding, &p.enc
 	held, done := &room.states[1], &room.states[2]
 	r := reader{b: texts[2], share: true, checkText: true, attempts: &p.attempts}
-	if r.lease(done); r.end() != nil || !mayFold(done) {
+	r.lease(done)
+	if r.end() != nil || !mayFold(done) {
 		return nil
 	}
 	sum := e.lease(p.board, done)

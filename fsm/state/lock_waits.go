@@ -43,7 +43,8 @@ func (b *board) lockWaitsAround(key string, each func(wanted string, number uint
 		return going
 	}
 	for _, above := range LocksCovering(key) {
-		if eachPair(&b.wanted.locks.pairs, above+"\x00", visit); !going {
+		eachPair(&b.wanted.locks.pairs, above+"\x00", visit)
+		if !going {
 			return
 		}
 	}

@@ -120,7 +120,8 @@ func (b *board) followExpiry(space *Space, l *boardpb.Lease, sign int) {
 func (b *board) eachMatching(p Pattern, each func(*boardpb.Lease)) {
 	l, prefix := new(boardpb.Lease), p.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[storedLease]) bool {
-		if b.meter.spend(1); p.Match(key) && b.space(key) != nil {
+		b.meter.spend(1)
+		if p.Match(key) && b.space(key) != nil {
 			r.newest().now.readLease(l)
 			each(l)
 		}

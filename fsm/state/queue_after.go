@@ -44,7 +44,8 @@ func Covers(entry Pattern, l *boardpb.Lease) bool {
 
 func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 	if Covers(g.pattern, l) {
-		switch c.items += sign; {
+		c.items += sign
+		switch {
 		case l.Pending():
 			c.pending += sign
 		case isDone(l) && lineage.OutdatedBy(l) != "":
@@ -141,7 +142,8 @@ func (x *Txn) touchGroup(g *afterGroup) {
 
 func (x *Txn) discardGroups() {
 	for _, g := range x.groups {
-		if g.staged, g.touched = (afterCounts{}), false; g.followers == 0 {
+		g.staged, g.touched = (afterCounts{}), false
+		if g.followers == 0 {
 			x.groupsOf.after.groups.remove(g.pattern)
 		}
 	}
@@ -236,7 +238,8 @@ func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
 
 // awaits works out what the fields Awaiting (its After blocks the item) and Unmatched of an item have to be.
 func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
-	if unmatched = l.Unmatched; len(activeAfter(l)) == 0 {
+	unmatched = l.Unmatched
+	if len(activeAfter(l)) == 0 {
 		return false, unmatched
 	}
 	Patterns(l.After, func(entry string, bit uint32) {
@@ -267,7 +270,8 @@ func (x *Txn) updateFollowers(entries []string) {
 func (x *Txn) updateFollower(l *boardpb.Lease, unmatched uint32) {
 	next := CloneLease(l)
 	next.Unmatched = unmatched
-	if next.Awaiting, next.Unmatched = x.awaits(next); next.Awaiting == l.Awaiting && next.Unmatched == l.Unmatched {
+	next.Awaiting, next.Unmatched = x.awaits(next)
+	if next.Awaiting == l.Awaiting && next.Unmatched == l.Unmatched {
 		return
 	}
 	x.PutLease(next)
@@ -357,7 +361,8 @@ func (b *board) followAfter(key string, was, is []string) {
 	for _, entry := range was {
 		b.followers.remove(entry, key)
 		g, _ := b.afterGroup(entry)
-		if g.followers--; g.followers == 0 {
+		g.followers--
+		if g.followers == 0 {
 			b.after.followed--
 			b.followSparing(entry)
 		}
@@ -366,7 +371,8 @@ func (b *board) followAfter(key string, was, is []string) {
 		b.meter.spend(1)
 		b.followers.add(entry, key)
 		g, _ := b.afterGroup(entry)
-		if g.followers++; g.followers == 1 {
+		g.followers++
+		if g.followers == 1 {
 			b.after.followed++
 			b.followSparing(entry)
 		}

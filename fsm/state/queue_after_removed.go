@@ -89,7 +89,8 @@ func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
 		if !doneOver && !cancelledOver || !p.Overlaps(groupPattern(g)) {
 			continue
 		}
-		if g = proto.CloneOf(g); doneOver {
+		g = proto.CloneOf(g)
+		if doneOver {
 			g.DoneWallMs = 0
 		}
 		if cancelledOver {

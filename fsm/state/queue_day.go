@@ -133,7 +133,8 @@ func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 // copies old into it.
 func (x *Txn) changeSeries(old *boardpb.Usage) *boardpb.DaySeries {
 	u := changeInPlace(x, x.s.applied, usageTable, old.Pattern, &x.s.unhashedUsage)
-	if x.b.unpublished |= 1 << usageTable.position; u != old {
+	x.b.unpublished |= 1 << usageTable.position
+	if u != old {
 		d := new(struct {
 			boardpb.DaySeries
 			row dayhistory.Row

@@ -112,7 +112,8 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 	leaseTable.staged(x).reserve(int(l.Dependents))
 	x.Dependents(l, func(dependent *boardpb.Lease) bool {
 		next := CloneLease(dependent)
-		if countUnmet(next, l); next.Status() != dependent.Status() {
+		countUnmet(next, l)
+		if next.Status() != dependent.Status() {
 			next.Rev = x.Rev()
 		}
 		x.PutLease(next)

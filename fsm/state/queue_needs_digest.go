@@ -51,7 +51,8 @@ func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *p
 	e.start('L', board)
 	// The head, which is the part before the needs, is written to e.b. The saved hash is of use only if head and needs are
 	// unchanged.
-	if e.writeLeaseHead(v); !h.covers(e.b, v.Needs) {
+	e.writeLeaseHead(v)
+	if !h.covers(e.b, v.Needs) {
 		h = &needsHash{head: bytes.Clone(e.b), needs: v.Needs}
 		e.writeNeeds(v)
 		e.meter.spend(len(e.b) / bytesPerWork)

@@ -97,7 +97,8 @@ func (c *patternQueues) sweep(b *board) {
 	*c = patternQueues{clock: c.clock, swept: c.clock, byPattern: patternMap[*patternQueue]{meter: c.byPattern.meter}}
 	room := patternQueueCopies * items
 	for _, q := range all[:min(len(all), maxPatternQueues)] {
-		if room -= int(q.counts.Ready); room < 0 || c.clock-q.used > uint64(items+patternQueueIdle) {
+		room -= int(q.counts.Ready)
+		if room < 0 || c.clock-q.used > uint64(items+patternQueueIdle) {
 			break
 		}
 		c.add(q)

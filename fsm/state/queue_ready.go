@@ -101,7 +101,8 @@ func (q *readyQueue) add(in sectionName, item queued) {
 func (q *readyQueue) remove(in sectionName, item queued) {
 	s := q.section(in)
 	if s.size > 0 && s.byPriority[item.priority].Delete(inLine{pos: item.pos}) {
-		if s.size--; s.fair != nil {
+		s.size--
+		if s.fair != nil {
 			s.removeFromLane(item)
 		}
 	}
@@ -169,7 +170,8 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 			return
 		}
 		x.b.claimedLast = s
-		if offers = append(offers, offer{s.first(after, skip), s.rules, false}); s.buildLanes() {
+		offers = append(offers, offer{s.first(after, skip), s.rules, false})
+		if s.buildLanes() {
 			offers = append(offers, offer{s.firstInTurn(after, skip), s.rules, true})
 		}
 	})

@@ -81,7 +81,8 @@ func (s *State) followRetention(b *board) {
 		return
 	}
 	s.deadlines.Delete(b.retention)
-	if b.retention = next; next.Kind != 0 {
+	b.retention = next
+	if next.Kind != 0 {
 		s.deadlines.Set(next)
 	}
 }

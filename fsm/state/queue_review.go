@@ -16,8 +16,8 @@ import (
 // Both kinds count against the memory budget, but not against the board's own size limit. Changing them does not advance the rev.
 
 var (
-	reviewTable  = new(plainTable[*boardpb.ItemReview]) // constant: by key
-	pointerTable = new(plainTable[*boardpb.Pointer])    // constant: by name
+	reviewTable  = new(plainTable[*boardpb.ItemReview]) // constant: the table, indexed by key
+	pointerTable = new(plainTable[*boardpb.Pointer])    // constant: the table, indexed by name
 )
 
 func (e *encoder) itemReview(board string, v *boardpb.ItemReview) Sum {

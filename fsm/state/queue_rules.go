@@ -10,7 +10,7 @@ import (
 // A queue rule decides when the keys that match its pattern may be granted to claims. It changes no item, so pausing a queue
 // writes only one small record. The number of items that run under a rule is not stored, but derived from the leases.
 
-var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: by pattern
+var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: the table, indexed by pattern
 
 func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 	e.start('u', board)

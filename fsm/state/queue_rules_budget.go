@@ -49,7 +49,8 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 			r := withBudgets(old, func(s *boardpb.Spending) { change(old.Pattern, s) })
 			x.touchRule(index)
 			// If the rule now stops all grants, or no longer does, that may change which items a later stage has to wait for.
-			if ruleTable.put(x, r.Pattern, r, false); r.Stops() != old.Stops() {
+			ruleTable.put(x, r.Pattern, r, false)
+			if r.Stops() != old.Stops() {
 				x.RecheckFeeders()
 			}
 		}
@@ -76,7 +77,8 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 			s.Spent = nil
 		}
 		// An attempt without an ending is still running. All code below this block handles a report that comes after the end.
-		if addRise(s, x.T(), before, c.Value); p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		addRise(s, x.T(), before, c.Value)
+		if p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
 			s.RunningCost += c.Value - before
 			return
 		}

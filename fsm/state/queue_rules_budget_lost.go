@@ -148,7 +148,8 @@ func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bo
 		}
 	})
 	rest := proto.CloneOf(v)
-	if rest.Lost.Charges = slices.DeleteFunc(rest.Lost.Charges, replaced); len(rest.Lost.Charges) > 0 {
+	rest.Lost.Charges = slices.DeleteFunc(rest.Lost.Charges, replaced)
+	if len(rest.Lost.Charges) > 0 {
 		x.PutAttemptLog(rest)
 	} else {
 		logTable.put(x, idOfLog(v), nil, true)

@@ -99,7 +99,8 @@ func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
 			grants, leases := 0, 0
 			for _, other := range keys {
 				if r.pattern.Match(other) {
-					if grants++; !isHeld(x.Lease(other)) {
+					grants++
+					if !isHeld(x.Lease(other)) {
 						leases++
 					}
 				}

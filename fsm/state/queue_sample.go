@@ -32,7 +32,8 @@ func (c *lineList) sample(after, end uint64, each func(key string)) {
 	}
 	for range sampledHead {
 		item := from(after + 1)
-		if after = item.pos; after == 0 {
+		after = item.pos
+		if after == 0 {
 			return
 		}
 		each(item.key)

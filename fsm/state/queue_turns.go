@@ -14,7 +14,7 @@ import (
 // last grant, or else since its first item became ready. Everything else is derived from the leases. A group without a record, as
 // in a fork of an earlier rev, counts as having waited longest.
 
-var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: by id
+var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: the table, indexed by id
 
 func (e *encoder) groupTurn(board string, v *boardpb.GroupTurn) Sum {
 	e.start('q', board)
@@ -62,7 +62,8 @@ func (g *turnGroup) name() string { return g.id[len(g.rule.pattern.text)+1:] }
 func (r *ruleIndex) groupOf(key string) *turnGroup {
 	name, _, _ := strings.Cut(key[r.groupAt:], "/")
 	if r.recent == nil || r.recent.name() != name {
-		if r.recent = r.groups[name]; r.recent == nil {
+		r.recent = r.groups[name]
+		if r.recent == nil {
 			r.recent = &turnGroup{id: r.pattern.text + " " + name, rule: r}
 			r.groups[r.recent.name()], r.recent.lanes = r.recent, r.recent.room[:0]
 		}
@@ -90,7 +91,8 @@ func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 		next := g.standing
 		next.count(old, -1)
 		// The group begins to wait anew when it gets a grant, or its first ready item.
-		if next.count(l, +1); isHeld(l) || g.ready == 0 && next.ready > 0 {
+		next.count(l, +1)
+		if isHeld(l) || g.ready == 0 && next.ready > 0 {
 			next.since = x.takeQueuePos()
 		}
 		g.move(next)
@@ -113,7 +115,8 @@ func (x *Txn) storeTurn(at uint64, g *turnGroup) {
 	if g.record != nil {
 		t.last.key, t.last.record = g.id, g.record
 	}
-	if x.b.unpublished |= 1 << turnTable.position; g.ready == 0 {
+	x.b.unpublished |= 1 << turnTable.position
+	if g.ready == 0 {
 		x.account(t.drop(at, g.id), Sum{})
 	} else {
 		v := &boardpb.GroupTurn{Id: g.id, SincePos: g.since}
@@ -128,7 +131,8 @@ func (x *Txn) storeTurn(at uint64, g *turnGroup) {
 func (x *Txn) discardTurns() {
 	for _, g := range x.turns {
 		g.move(g.committed)
-		if g.touched = false; g.running+g.ready == 0 {
+		g.touched = false
+		if g.running+g.ready == 0 {
 			delete(g.rule.groups, g.name())
 			g.rule.recent = nil
 		}
@@ -147,8 +151,10 @@ func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
 			return
 		}
 		g := r.groupOf(l.Key)
-		if g.count(l, +1); l.QueuePos > 0 {
-			if g.since = min(cmp.Or(g.since, l.QueuePos), l.QueuePos); g.ready == 1 {
+		g.count(l, +1)
+		if l.QueuePos > 0 {
+			g.since = min(cmp.Or(g.since, l.QueuePos), l.QueuePos)
+			if g.ready == 1 {
 				waiting = append(waiting, g)
 			}
 		}

@@ -41,7 +41,8 @@ func (a queued) Before(b queued) bool { return a.before(b) }
 // move gives a group a new standing, and with it a new place among the groups in each of its sections.
 func (g *turnGroup) move(to standing) {
 	from := g.turn()
-	if g.standing = to; from != g.turn() {
+	g.standing = to
+	if from != g.turn() {
 		for _, l := range g.lanes {
 			l.section.turns.Delete(from)
 			l.section.turns.Set(g.turn())
@@ -54,7 +55,8 @@ func (s *section) lane(g *turnGroup) *lane {
 	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
 	if i < 0 {
 		// Append a lane, whose index becomes i.
-		if i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s}); i > 0 {
+		i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s})
+		if i > 0 {
 			clear(g.room[:]) // room backs only a single lane, so append has copied the lanes elsewhere
 		}
 		s.turns.Set(g.turn())
@@ -107,7 +109,8 @@ func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item qu
 		s.fair.recent = t.group
 		s.lane(t.group).items.Scan(func(next queued) bool {
 			if next.pos > after {
-				if skipped++; skip == nil || !skip(next.key) {
+				skipped++
+				if skip == nil || !skip(next.key) {
 					item = next
 				}
 			}

@@ -114,10 +114,12 @@ func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *pack
 		return p.large() == nil && bytes.Equal(e.written(), p.text())
 	}
 	copyLease(&l, done)
-	if was.undoCompletion(&l); !gives(past[1]) {
+	was.undoCompletion(&l)
+	if !gives(past[1]) {
 		return nil
 	}
-	if was.undoClaim(&l); !gives(past[0]) {
+	was.undoClaim(&l)
+	if !gives(past[0]) {
 		return nil
 	}
 	copyLease(&l, done)

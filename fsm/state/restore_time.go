@@ -44,7 +44,8 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 		v.AttemptLog.KeepsOutputTMs = c.deadline(v.AttemptLog.KeepsOutputTMs, MaxDelayMs)
 	// A trigger on stalls starts its clock again, so workers get its whole period to come back after the restore.
 	case *boardpb.SnapshotRecord_Trigger:
-		if v.Trigger = proto.CloneOf(v.Trigger); v.Trigger.Stall != nil {
+		v.Trigger = proto.CloneOf(v.Trigger)
+		if v.Trigger.Stall != nil {
 			v.Trigger.Stall.CheckTMs, v.Trigger.Stall.EndedTMs = c.now+v.Trigger.StalledForMs, 0
 			if n := v.Trigger.Stall.Notices; n != nil {
 				n.PostedTMs, n.KnownTMs = c.now, c.now

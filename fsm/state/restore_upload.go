@@ -130,7 +130,8 @@ func compactPart(p, last *boardpb.RestorePart, carried []byte) (rest []byte, err
 			out = appendLiteral(out, record)
 		}
 		// A 0 ends the record, which becomes the previous one for the next round.
-		if out, before = append(out, 0), record; kind != contentRecord {
+		out, before = append(out, 0), record
+		if kind != contentRecord {
 			p.BookkeepingBytes += uint64(len(out) - from)
 		}
 	}

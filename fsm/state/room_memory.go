@@ -83,7 +83,8 @@ func BudgetOf(c *boardpb.ClusterRecord) Budget {
 			b.Smallest, b.Source = n, boardpb.BudgetFromMemory
 		}
 	}
-	switch b.Bytes = min(SafeBudget(cmp.Or(b.Smallest.GetMemoryBytes(), assumedMemory)), MaxMemoryBudget); {
+	b.Bytes = min(SafeBudget(cmp.Or(b.Smallest.GetMemoryBytes(), assumedMemory)), MaxMemoryBudget)
+	switch {
 	case c.MemoryBudgetBytes > 0:
 		b.Bytes, b.Source = c.MemoryBudgetBytes, boardpb.BudgetFromOperator
 	case c.MemoryFloorBytes > b.Bytes:

@@ -49,7 +49,8 @@ func (b *Board) RoomUses() []*RoomUse {
 			}
 		}
 		for use, bytes := range ofKey {
-			if use.Mode = mode; bytes > use.LargestKeyBytes {
+			use.Mode = mode
+			if bytes > use.LargestKeyBytes {
 				use.LargestKey, use.LargestKeyBytes = key, bytes
 			}
 		}
@@ -62,7 +63,8 @@ func (b *Board) RoomUses() []*RoomUse {
 	ofItem := map[[2]string]uint64{}
 	countStep := func(author, key string, bytes uint64) bool {
 		use, at := count(author, boardpb.StepsUse, bytes), [2]string{author, key}
-		if ofItem[at] += bytes; ofItem[at] > use.LargestKeyBytes {
+		ofItem[at] += bytes
+		if ofItem[at] > use.LargestKeyBytes {
 			use.LargestKey, use.LargestKeyBytes = key, ofItem[at]
 		}
 		return true

@@ -43,7 +43,8 @@ type exporter struct {
 }
 
 func (x *exporter) put(r *boardpb.SnapshotRecord) bool {
-	if r.Board = x.board; x.flush() {
+	r.Board = x.board
+	if x.flush() {
 		x.err = x.each(r)
 	}
 	return x.err == nil
@@ -193,7 +194,8 @@ func (p *Page) Decode(frame []byte) error {
 		// A large record stays a message, which still points into the frame and into p.attempts. Both will be reused, so the
 		// record is read again, this time with copies.
 		if big := p.packed[len(p.packed)-1].large(); big != nil {
-			if r = (reader{b: text}); p.kind == kindEntry {
+			r = (reader{b: text})
+			if p.kind == kindEntry {
 				r.entry(big.entry) // LoadPage copies the value
 			} else {
 				r.lease(big.lease)

@@ -111,7 +111,8 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	if isHeld(l) {
 		w.OverRev = x.Head()
 	}
-	if x.putJobWait(w); !isHeld(l) {
+	x.putJobWait(w)
+	if !isHeld(l) {
 		x.s.budget.Spend(2 * changePrice(l))
 		// Staging the item unchanged wakes it, because followOwnWait then finds its wait over.
 		x.PutLease(CloneLease(l))

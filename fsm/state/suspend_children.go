@@ -152,7 +152,8 @@ func (x *Txn) FirstChild(prefix string, limit int, test func(key string) bool) (
 			return false
 		}
 		x.s.budget.Spend(budget.Read)
-		if scanned++; test(key) && x.Lease(key).GetChildOf() != 0 {
+		scanned++
+		if test(key) && x.Lease(key).GetChildOf() != 0 {
 			child = strings.Clone(key)
 		}
 		return child == ""

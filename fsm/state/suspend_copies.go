@@ -75,7 +75,8 @@ func (x *Txn) WakeInterrupted() {
 		return
 	}
 	x.ItemKeys("", func(key string, status boardpb.ItemStatus) bool {
-		if x.s.meter.spend(1); status != boardpb.ItemStatus_ITEM_STATUS_BLOCKED && status != boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+		x.s.meter.spend(1)
+		if status != boardpb.ItemStatus_ITEM_STATUS_BLOCKED && status != boardpb.ItemStatus_ITEM_STATUS_DELAYED {
 			return true
 		}
 		if l := x.Lease(key); l.Wait != "" && !isActiveWait(x.JobWait(key, l.Wait)) {

@@ -58,7 +58,8 @@ func (x *Txn) gather(w *boardpb.JobWait, at *boardpb.FollowUp) {
 		}
 	}
 	x.s.budget.Spend(budget.Key * len(at.Needs))
-	if x.keepFollowUp(at, g.room.isUsedUp); !g.room.isUsedUp {
+	x.keepFollowUp(at, g.room.isUsedUp)
+	if !g.room.isUsedUp {
 		w.State = waitWaiting
 	}
 	x.settleWait(w)
@@ -124,7 +125,8 @@ func (g *gatherer) takePattern(i int) {
 		return
 	}
 	// Visit the keys of the pattern, and then check whether the pattern as a whole has failed.
-	switch x.LeaseKeys(max(p.Prefix(), g.at.From), visit); {
+	x.LeaseKeys(max(p.Prefix(), g.at.From), visit)
+	switch {
 	case !g.goesOn(): // the visit was cut short, so it is too early to say
 	case x.mayHaveRemoved(p, x.Lease(w.Key)):
 		g.failPattern(p, boardpb.Awaited_STATUS_REMOVED)
@@ -202,7 +204,8 @@ func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	for _, item := range o.Items {
 		p, _ := ParsePattern(item)
 		count := func(key string) bool {
-			if x.s.budget.Spend(budget.Key); p.Match(key) {
+			x.s.budget.Spend(budget.Key)
+			if p.Match(key) {
 				need += price(key)
 			}
 			return strings.HasPrefix(key, p.Prefix())

@@ -11,8 +11,8 @@ import (
 // stores and indexes those records, and suspend.go has their rules.
 
 var (
-	jobWaitTable = new(plainTable[*boardpb.JobWait]) // constant: by the waiting item and the name
-	awaitedTable = new(plainTable[*boardpb.Awaited]) // constant: by those two and the awaited item
+	jobWaitTable = new(plainTable[*boardpb.JobWait]) // constant: the table, indexed by the waiting item and the name
+	awaitedTable = new(plainTable[*boardpb.Awaited]) // constant: the table, indexed by those two and the awaited item
 )
 
 // These overheads count against the board's size limit, its cap, and thereby also against the memory budget. Each covers a record
@@ -98,7 +98,8 @@ func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 	}
 	s := &b.suspend
 	for _, text := range openPatterns(old) {
-		if s.waits.remove(text, id); !s.waits.has(text) {
+		s.waits.remove(text, id)
+		if !s.waits.has(text) {
 			p, _ := ParsePattern(text)
 			s.patterns.remove(p)
 		}

@@ -79,7 +79,8 @@ func (s *schedule) Delete(d Deadline) { s.change(d.Board).Delete(d) }
 func (s *schedule) replace(board string, list *deadlineList) {
 	s.settle()
 	defer s.follow(board, s.earliest(board))
-	if s.boards[board] = list; list == nil {
+	s.boards[board] = list
+	if list == nil {
 		delete(s.boards, board)
 	}
 }
@@ -87,7 +88,8 @@ func (s *schedule) replace(board string, list *deadlineList) {
 func (s *schedule) pause(board string, paused bool) {
 	s.settle()
 	defer s.follow(board, s.earliest(board))
-	if s.paused[board] = paused; !paused {
+	s.paused[board] = paused
+	if !paused {
 		delete(s.paused, board)
 	}
 }

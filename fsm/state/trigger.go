@@ -14,7 +14,7 @@ import (
 // A trigger posts an item whenever an event happens on a key of its pattern, or when its schedule is due.
 // This file stores and indexes the triggers of a board.
 
-var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: by name
+var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: the table, indexed by name
 
 const lastTriggerEvent = onSchedule
 
@@ -60,7 +60,8 @@ func (b *board) indexTriggers(recounting bool) {
 		if t.Event == onStalled {
 			index.stalls = append(index.stalls, b.watchStalls(r, p, recounting))
 		}
-		if index.count++; t.CatchingUp && index.catchingUp == "" {
+		index.count++
+		if t.CatchingUp && index.catchingUp == "" {
 			index.catchingUp = name
 		}
 		return true
@@ -73,7 +74,8 @@ func (x *Txn) commitTriggers(at uint64) {
 		old, existed := triggerTable.on(x.b).get(ch.key)
 		return !existed || ch.drop || old.CatchingUp != ch.v.CatchingUp
 	})
-	if commitPlain(x, at, triggerTable, (*encoder).trigger); outdated {
+	commitPlain(x, at, triggerTable, (*encoder).trigger)
+	if outdated {
 		x.b.indexTriggers(false)
 	}
 }

@@ -95,7 +95,8 @@ func isSoundFiring(f *boardpb.Firing, head uint64) bool {
 
 // PutFiring stages a firing, or removes one that no trigger owes an item any more.
 func (x *Txn) PutFiring(f *boardpb.Firing) {
-	if x.recheckOwed(f); len(f.Triggers) == 0 {
+	x.recheckOwed(f)
+	if len(f.Triggers) == 0 {
 		firingTable.put(x, keyOfFiring(f), nil, true)
 	} else {
 		firingTable.put(x, keyOfFiring(f), f, false)

@@ -24,7 +24,8 @@ func hasSoundOrigin(e *boardpb.Entry) bool {
 // OriginOf reads the origin of an item from its input. On a board without triggers, it costs an ordinary item no decoding.
 func (x *Txn) OriginOf(key string) (origin Origin) {
 	l, k := x.Lease(key), x.Key(key)
-	if origin.Item = key; k == nil || l.GetPostedVersion() == 0 {
+	origin.Item = key
+	if k == nil || l.GetPostedVersion() == 0 {
 		return origin
 	}
 	var e boardpb.Entry
@@ -40,7 +41,8 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 		origin.Cause = e.Cites[0]
 	}
 	// Both the input and the lease may record a chain. The longer one counts.
-	if origin.Depth, origin.Chain = e.Depth, e.Chain; l.Lineage.GetDepth() > e.Depth {
+	origin.Depth, origin.Chain = e.Depth, e.Chain
+	if l.Lineage.GetDepth() > e.Depth {
 		origin.Depth, origin.Chain = l.Lineage.Depth, l.Lineage.Chain
 	}
 	return origin

@@ -35,7 +35,8 @@ func (w *stallWatch) countAsked(b *board, wait, key string, sign int) {
 		return
 	}
 	before := w.asked[wait]
-	if w.asked[wait] += sign; w.asked[wait] == 0 {
+	w.asked[wait] += sign
+	if w.asked[wait] == 0 {
 		delete(w.asked, wait)
 	}
 	isFirstOrLast := before == 0 || before+sign == 0
@@ -134,7 +135,8 @@ func (s *State) followStalls(b *board) {
 	}
 	if next != b.stallCheck {
 		s.deadlines.Delete(Deadline{b.stallCheck, b.name, deadlineStall, ""})
-		if b.stallCheck = next; next > 0 {
+		b.stallCheck = next
+		if next > 0 {
 			s.deadlines.Set(Deadline{next, b.name, deadlineStall, ""})
 		}
 	}

@@ -38,7 +38,8 @@ func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
 	}
 	for _, r := range items {
 		if k, l := r.entries.value(), r.lease.value(); k != nil && l.now != nil {
-			if stored = append(stored, k.versions[len(k.versions)-1], l.now); l.past != nil {
+			stored = append(stored, k.versions[len(k.versions)-1], l.now)
+			if l.past != nil {
 				stored = append(stored, l.past.versions[0])
 			}
 		}

@@ -62,7 +62,8 @@ func (c *staged[V]) put(key string, v V, drop bool) {
 		at.v, at.drop = v, drop
 		return
 	}
-	if c.list = append(c.list, stagedChange[V]{key, v, drop}); len(c.list) <= stagedList {
+	c.list = append(c.list, stagedChange[V]{key, v, drop})
+	if len(c.list) <= stagedList {
 		return
 	}
 	if c.find == nil {

@@ -74,7 +74,8 @@ func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 		if k.versions[i].Rev <= c.rev {
 			return true
 		}
-		if k.versions[i].readHeader(&e); e.Loop != c.loop || !c.look() {
+		k.versions[i].readHeader(&e)
+		if e.Loop != c.loop || !c.look() {
 			return false
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // A worker is a process that runs jobs, and has one or more loops, which are its sessions on the board. Each of its slots
 // runs one job at a time. This file indexes the workers, and stores their streaks: the records of their failures in a row.
 
-var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: by worker; a streak is dropped with its worker's last loop
+var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: the table, indexed by worker; a streak is dropped with its worker's last loop
 
 func (e *encoder) failureStreak(board string, v *boardpb.FailureStreak) Sum {
 	e.start('k', board)

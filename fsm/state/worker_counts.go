@@ -11,7 +11,7 @@ import (
 // Counts are the numbers that the attempts at an item report, such as money or tokens. They go into sums, so they are never
 // dropped or refused to make room. The memory budget prices them as bookkeeping.
 
-var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: by key
+var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: the table, indexed by key
 
 func countsMemory(v *boardpb.ItemCounts) int {
 	const nameMemory, attemptMemory, valueMemory = 64, 96, 16

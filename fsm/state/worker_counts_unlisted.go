@@ -66,7 +66,8 @@ func addedOf(item *boardpb.ItemCounts, generation uint64) []*boardpb.Count {
 func totalsOf(item *boardpb.ItemCounts, generation uint64) (totals []*boardpb.Count) {
 	at := slices.IndexFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == generation })
 	for i, name := range item.GetNames() {
-		if totals = append(totals, &boardpb.Count{Name: name}); at >= 0 && i < len(item.Attempts[at].Values) {
+		totals = append(totals, &boardpb.Count{Name: name})
+		if at >= 0 && i < len(item.Attempts[at].Values) {
 			totals[i].Value = item.Attempts[at].Values[i]
 		}
 	}

@@ -20,7 +20,7 @@ const (
 	logsPerTrim    = 4 * boardpb.MaxReports
 )
 
-var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: by key and generation
+var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: the table, indexed by key and generation
 
 func logID(key string, generation uint64) string {
 	return string(binary.BigEndian.AppendUint64(append(append(make([]byte, 0, 96), key...), 0), generation))
@@ -112,7 +112,8 @@ func (s *State) noteLogs(board string, memory int) {
 		return
 	}
 	s.logMemory += memory - s.logging[board]
-	if s.logging[board] = memory; memory == 0 {
+	s.logging[board] = memory
+	if memory == 0 {
 		delete(s.logging, board)
 	}
 }

@@ -18,7 +18,7 @@ import (
 // A step is a saved part of a job: a named value that a later attempt at the same item reads instead of doing the work again.
 // This file stores the steps, and drops them when the item is done or its inputs have changed.
 
-var jobStepTable = new(plainTable[storedStep]) // constant: by item and name
+var jobStepTable = new(plainTable[storedStep]) // constant: the table, indexed by item and name
 
 const (
 	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
@@ -107,7 +107,8 @@ func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 		}
 	}
 	id := jobStepID(l.Key, step.Name)
-	if x.dropStep(id); len(step.Value) > 0 {
+	x.dropStep(id)
+	if len(step.Value) > 0 {
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,
 			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
 		x.head.large.Add(len(step.Value))
@@ -176,7 +177,8 @@ func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 	next, seen := "", 0
 	x.eachStep(f.Key, f.From, func(id string, v storedStep) bool {
-		if seen++; seen > stepsDroppedAtOnce && x.s.budget.Spent() {
+		seen++
+		if seen > stepsDroppedAtOnce && x.s.budget.Spent() {
 			next = v.Name
 		} else if v.Generation <= f.Made.GetGeneration() {
 			x.dropStep(id)

@@ -71,13 +71,16 @@ func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
 	for path := []visit{{key: root.Key}}; !c.full(); {
 		top := &path[len(path)-1]
 		l := c.x.Lease(top.key)
-		if top.lastDependent = c.x.NextDependent(l, top.lastDependent); top.lastDependent != "" {
-			if c.descended++; c.takes(l, c.x.Lease(top.lastDependent)) {
+		top.lastDependent = c.x.NextDependent(l, top.lastDependent)
+		if top.lastDependent != "" {
+			c.descended++
+			if c.takes(l, c.x.Lease(top.lastDependent)) {
 				path = append(path, visit{key: top.lastDependent})
 			}
 			continue
 		}
-		if path = path[:len(path)-1]; len(path) == 0 {
+		path = path[:len(path)-1]
+		if len(path) == 0 {
 			return true
 		}
 		c.cancelOne(l)

@@ -126,7 +126,8 @@ func CarryOn(x *state.Txn) {
 	} else {
 		x.Discard()
 	}
-	switch x.PutSteered(counts); {
+	x.PutSteered(counts)
+	switch {
 	case !counts.Ended:
 		x.PutSteering(nextStep(c, r))
 	case counts.From == "": // all steps are taken

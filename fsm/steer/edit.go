@@ -64,7 +64,8 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if l.Status() == done && x.AtLevel(state.Level4) {
 		e.tally.Done++
 	}
-	if e.tally.Changed++; e.items.DryRun {
+	e.tally.Changed++
+	if e.items.DryRun {
 		return true, nil
 	}
 	e.changes += weight(len(l.Needs)+len(l.After)+len(op.Needs.GetKeys())+len(op.After.GetKeys())) + len(op.Value)*state.SteerPerStep/state.SteerStepBytes
@@ -133,7 +134,8 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	}
 	// Search for a cycle as if the item were queued and had its new prerequisites.
 	proposed := state.CloneLease(l)
-	if proposed.State, proposed.Cancelled = boardpb.LeaseState_LEASE_STATE_FREE, false; e.op.Needs != nil {
+	proposed.State, proposed.Cancelled = boardpb.LeaseState_LEASE_STATE_FREE, false
+	if e.op.Needs != nil {
 		proposed.Needs, proposed.NeedsPos = needs, e.x.NextQueuePos()
 	}
 	if e.op.After != nil {
@@ -141,7 +143,8 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	}
 	before := e.cycles.Work
 	cycle := e.cycles.Cycle(e.x, proposed)
-	if e.scanned += len(needs) + len(after); e.cycles.SameWaits {
+	e.scanned += len(needs) + len(after)
+	if e.cycles.SameWaits {
 		// All items get the same prerequisites and share one search, so the step does this work only once.
 		e.descended += e.cycles.Work - before
 	} else {

@@ -41,7 +41,8 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 			continue
 		}
 		for key := walk.Next(); key != ""; key = walk.Next() {
-			if r.descended++; r.found[key] {
+			r.descended++
+			if r.found[key] {
 				continue
 			}
 			switch user := r.x.Lease(key); {
@@ -77,7 +78,8 @@ func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
 // withdraw cancels l, which a trigger has posted for an outdated result of the item cause. Running l again would not help,
 // because its input is a copy of that result. If l is done, its own result is sent back first.
 func (r retrier) withdraw(l *boardpb.Lease, cause string) {
-	if r.tally.Withdrawn++; l.Status() == held {
+	r.tally.Withdrawn++
+	if l.Status() == held {
 		r.tally.Held++
 	}
 	if r.items.DryRun {
@@ -140,7 +142,8 @@ func (r retrier) nameOutdated(user *boardpb.Lease) {
 		return
 	}
 	r.counted[user.Key] = true
-	if r.tally.Outdated++; r.inScope(user) {
+	r.tally.Outdated++
+	if r.inScope(user) {
 		r.tally.OutdatedKeys = firstKeys(append(r.tally.OutdatedKeys, strings.Clone(user.Key)))
 	}
 }
@@ -195,7 +198,8 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 			r.witness[entry] = ""
 			r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
 				// An item that was sent back is no longer done, except in a dry run, which changes nothing.
-				if counted = (status == done) == r.items.DryRun && p.Match(key) && wentBack(key, true); counted {
+				counted = (status == done) == r.items.DryRun && p.Match(key) && wentBack(key, true)
+				if counted {
 					r.witness[entry] = key
 				}
 				return !counted && strings.HasPrefix(key, p.Prefix())
@@ -223,7 +227,8 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 			return true
 		// The item on top of the path has no users left, so redo that item itself.
 		case user == nil:
-			if path = path[:len(path)-1]; !r.redoOne(top.item, path[len(path)-1].item.Key) && !r.selects(top.item) {
+			path = path[:len(path)-1]
+			if !r.redoOne(top.item, path[len(path)-1].item.Key) && !r.selects(top.item) {
 				skipped++
 			}
 		case r.mayChange(user) && r.inScope(user):

@@ -63,10 +63,12 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	// goesBack says that this retry puts the item back into the queue, which discards any result that it has.
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
-		if r.tally.Changed++; !r.items.DryRun {
+		r.tally.Changed++
+		if !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
 			// The item is queued already. Requeue is needed only to store the note, or to end a delay or a job's wait.
-			if r.x.ForgetSteps(l); r.note != "" || l.Status() == delayed || l.Wait != "" {
+			r.x.ForgetSteps(l)
+			if r.note != "" || l.Status() == delayed || l.Wait != "" {
 				board.Requeue(r.x, l, r.note)
 			}
 		}
@@ -121,7 +123,8 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 	if l.Status() == done {
 		r.countOutdatedJobs(l, true)
 	}
-	if r.tally.Changed++; !r.items.DryRun {
+	r.tally.Changed++
+	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		if r.afresh {
 			r.x.ForgetSteps(l)
@@ -152,7 +155,8 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 			continue
 		}
 		key := path[len(path)-1].key
-		if path = path[:len(path)-1]; len(path) == 0 {
+		path = path[:len(path)-1]
+		if len(path) == 0 {
 			return true
 		}
 		r.retryOne(r.x.Lease(key)) // a refused item is counted later, when the step reaches its key
@@ -169,13 +173,15 @@ func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 	}
 	for next == nil && len(d.waits) > 0 {
 		entry := d.waits[0]
-		if r.descended++; !strings.Contains(entry, "*") {
+		r.descended++
+		if !strings.Contains(entry, "*") {
 			consider(entry)
 		} else if d.from != "" || !r.entered[entry] {
 			r.entered[entry] = true
 			p, _ := state.ParsePattern(entry)
 			r.x.ItemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
-				if r.descended++; slices.Contains(r.statuses, status) && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
+				r.descended++
+				if slices.Contains(r.statuses, status) && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
 					consider(key)
 				}
 				return next == nil && strings.HasPrefix(key, p.Prefix())

@@ -40,7 +40,8 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
 		// Items of this queue may set off triggers whose items others wait for. Those waits depend on whether this queue can run.
-		if x.PutRule(rule); old.Stops() != rule.Stops() || old.Open != rule.Open {
+		x.PutRule(rule)
+		if old.Stops() != rule.Stops() || old.Open != rule.Open {
 			x.RecheckFeeders()
 		}
 	}
@@ -79,7 +80,8 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 		say(rule.MaxRunning > 0, fmt.Sprintf("running limit %d", rule.MaxRunning), "no running limit")
 	}
 	if rate := op.Rate; rate != nil && !isSameRate(rate, rule.Rate) {
-		if rule.Rate = rate; rate.Count == 0 {
+		rule.Rate = rate
+		if rate.Count == 0 {
 			rule.Rate, rule.Grants = nil, nil
 		}
 		say(rate.Count > 0, "rate "+board.RateText(rate), "no rate limit")

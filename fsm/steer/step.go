@@ -130,7 +130,8 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: s.tally, Version: s.upToRev}
 	var refused *boardpb.Result
 	s.walk(func(key string, status boardpb.ItemStatus) bool {
-		if s.scanned++; s.full() || s.scanned > state.SteerScan && !s.unbounded {
+		s.scanned++
+		if s.full() || s.scanned > state.SteerScan && !s.unbounded {
 			// The step has reached its limit. It stops at this key, unless the next step would then misjudge the item.
 			if status == other && s.wouldResume(s.x.Lease(key), also) {
 				return true

@@ -78,7 +78,8 @@ func planStep(b *state.Board, digest *boardpb.Posted, from, through uint64) (row
 		}
 		if isArchivable(b, digest.Digest, p) {
 			row := rowOf(b, p)
-			if size += proto.Size(p) + proto.Size(row.Mark); size > pageBytes && len(rows) > 0 {
+			size += proto.Size(p) + proto.Size(row.Mark)
+			if size > pageBytes && len(rows) > 0 {
 				return false
 			}
 			rows = append(rows, row)
@@ -108,7 +109,8 @@ func archiveMessages(x *state.Txn, o *boardpb.ArchiveMessages) *boardpb.Result {
 	var source state.Source
 	looked := 0
 	x.Forward(digest.Message.Desk, d.Thread, o.From, func(p *boardpb.Posted) bool {
-		if looked++; looked > state.ArchivePerStep || p.Message.Sequence > o.Through {
+		looked++
+		if looked > state.ArchivePerStep || p.Message.Sequence > o.Through {
 			return false
 		}
 		if isArchivable(x, d, p) {

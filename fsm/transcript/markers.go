@@ -57,7 +57,8 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 				found.flags |= board.UncountedPlainCitations
 			default:
 				seen[n], found.cited = true, append(found.cited, n)
-				if inLine++; !isTrace {
+				inLine++
+				if !isTrace {
 					plain++
 				}
 			}

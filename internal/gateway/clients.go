@@ -59,7 +59,8 @@ func (p *clientPool) acquire(conn inprocess.Conn, actor *boardpb.Actor) *pooledC
 
 func (p *clientPool) release(c *pooledClient) {
 	p.mu.Lock()
-	if c.users--; c.users == 0 {
+	c.users--
+	if c.users == 0 {
 		c.idle = p.idle.PushBack(c)
 	}
 	p.mu.Unlock()

@@ -56,7 +56,8 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := b.ReadCloser.Read(p)
-	if b.due, b.within = b.due-n, time.Until(deadline); b.due <= 0 || err == io.EOF {
+	b.due, b.within = b.due-n, time.Until(deadline)
+	if b.due <= 0 || err == io.EOF {
 		b.due, b.within = paceBytes, paceTime
 	}
 	if err == nil {
@@ -76,7 +77,8 @@ func (w deadlineWriter) Write(p []byte) (written int, err error) {
 			return written, err
 		}
 		n, err := w.ResponseWriter.Write(p[written:min(written+paceBytes, len(p))])
-		if written += n; err != nil || written == len(p) {
+		written += n
+		if err != nil || written == len(p) {
 			return written, err
 		}
 	}

@@ -51,7 +51,8 @@ func (p *Planner) Due(v *state.View, nowMs int64) (commands []*boardpb.Command) 
 	p.round++
 	v.Schedules(func(boardName string, t *boardpb.Trigger) {
 		due, wakeMs := p.planFor(boardName, t).due(v, boardName, nowMs)
-		if p.quietUntil = min(p.quietUntil, wakeMs); due != nil {
+		p.quietUntil = min(p.quietUntil, wakeMs)
+		if due != nil {
 			due.Name, due.ChangedRev, due.MarkMs = t.Name, t.Progress.ChangedRev, t.Progress.MarkMs
 			commands = append(commands, &boardpb.Command{Board: boardName, Incarnation: v.Board(boardName).Incarnation(),
 				Actor: board.SystemActor(), Op: &boardpb.Command_ScheduleDue{ScheduleDue: due}})
@@ -71,9 +72,11 @@ func (p *Planner) planFor(boardName string, t *boardpb.Trigger) *plan {
 		p.plans[name{boardName, t.Name}] = one
 	}
 	// A stored trigger is never changed in place, so the same pointer means that the cached times are still right.
-	if one.round = p.round; one.trigger != t {
+	one.round = p.round
+	if one.trigger != t {
 		one.trigger, one.nextMs = t, never
-		if one.times, _ = parse(t.Schedule); one.times != nil {
+		one.times, _ = parse(t.Schedule)
+		if one.times != nil {
 			one.nextMs = one.times.next(t.Progress.MarkMs)
 		}
 	}

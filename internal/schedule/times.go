@@ -91,7 +91,8 @@ func (c calendar) next(after int64) int64 {
 		}
 		// The reading lies beyond this period, so go on with the next period and its offset.
 		start, offset = end, c.offsetMs(end)
-		if _, end = c.period(start); hourly {
+		_, end = c.period(start)
+		if hourly {
 			reading = nextReading(c.spec, start-1+offset)
 		}
 	}

@@ -122,7 +122,8 @@ func countStep(n map[State]int, r *history.Applied) {
 	if r.Batch == nil || r.Result.Code != boardpb.Code_CODE_UNSPECIFIED {
 		return
 	}
-	if n[BatchedStep]++; r.Command.Loop != r.Batch.Command.Loop {
+	n[BatchedStep]++
+	if r.Command.Loop != r.Batch.Command.Loop {
 		n[SharedStep]++
 	}
 }

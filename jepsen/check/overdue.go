@@ -25,7 +25,8 @@ func (acc *account) countEntry() {
 	waiting := acc.overdue[:0]
 	for _, o := range acc.overdue {
 		o.window.recordedBy = acc.t
-		if o.entries--; o.entries > 0 {
+		o.entries--
+		if o.entries > 0 {
 			waiting = append(waiting, o)
 		}
 	}

@@ -18,7 +18,8 @@ func longOwnedLists(board string, a *Order) (count int) {
 			owned = patternsOf(create.GetSettings(), boardpb.Mode_MODE_OWNED)
 		}
 		for _, o := range appendsOf(r, board) {
-			if length[o.Key]++; length[o.Key] == versionsKept+1 && matchesAny(o.Key, owned...) {
+			length[o.Key]++
+			if length[o.Key] == versionsKept+1 && matchesAny(o.Key, owned...) {
 				count++
 			}
 		}

@@ -100,7 +100,8 @@ func (q *queueModel) setRule(o *boardpb.QueueSet) {
 		rule.budget.limit = b.GetLimit()
 	}
 	if o.Rate != nil {
-		if rule.rate = o.Rate; o.Rate.Count == 0 {
+		rule.rate = o.Rate
+		if o.Rate.Count == 0 {
 			rule.grants = nil
 		}
 	}
@@ -173,7 +174,8 @@ func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 				continue
 			}
 			// The item matches, and holds the last step back until it has ended.
-			if matched = true; !q.done[it.key] && !it.setAside() {
+			matched = true
+			if !q.done[it.key] && !it.setAside() {
 				return "it comes after " + it.key + ", which has not ended", met
 			}
 		}

@@ -140,7 +140,8 @@ func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 		if !s.covers(key, rev) {
 			continue
 		}
-		if owed[s.name] = happened; op.Kind == history.Txn && op.Result.Answer == "conflict" {
+		owed[s.name] = happened
+		if op.Kind == history.Txn && op.Result.Answer == "conflict" {
 			c.met[RefusedTxn]++
 		}
 	}
@@ -149,7 +150,8 @@ func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 	}
 	got := map[string]int{}
 	for _, item := range items {
-		switch got[item.trigger.name]++; {
+		got[item.trigger.name]++
+		switch {
 		case !happened || stored == nil:
 			c.say(violation("P2", "%s is an item for %s, whose write to %s was refused or is not on the board", item.entry.Key, value, key).of(op.ID))
 		case !owed[item.trigger.name]:

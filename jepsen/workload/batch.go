@@ -82,7 +82,8 @@ func (p *process) finishBatch(ctx context.Context, leases []*client.Lease) {
 				completed = append(completed, history.LeaseName(leases[i].Key(), leases[i].Generation()))
 			}
 		}
-		if p.done.Add(int64(len(completed))); len(completed) == 0 {
+		p.done.Add(int64(len(completed)))
+		if len(completed) == 0 {
 			return nil, nil, errors.New("no item is known to be completed")
 		}
 		return completed, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, nil
@@ -93,7 +94,8 @@ func (p *process) finishBatch(ctx context.Context, leases []*client.Lease) {
 func (p *process) finishEach(ctx context.Context, leases []*client.Lease) []bool {
 	results, done := make([]client.ItemResult, len(leases)), make([]bool, len(leases))
 	for i, lease := range leases {
-		if results[i] = (client.ItemResult{Lease: lease, Done: p.doneWith(lease)}); p.dice.IntN(failOneIn) == 0 {
+		results[i] = (client.ItemResult{Lease: lease, Done: p.doneWith(lease)})
+		if p.dice.IntN(failOneIn) == 0 {
 			results[i].Err = errors.New("the dice said so")
 		}
 	}

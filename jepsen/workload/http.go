@@ -38,7 +38,8 @@ func (w overHTTP) Name() string { return w.Workload.Name() + history.HTTPSuffix 
 
 // Run implements Workload.
 func (w overHTTP) Run(ctx context.Context, e Env) error {
-	if e.web, _ = e.Cluster.(HTTPCluster); e.web == nil {
+	e.web, _ = e.Cluster.(HTTPCluster)
+	if e.web == nil {
 		return errors.New("this driver's nodes do not serve HTTP")
 	}
 	return w.Workload.Run(ctx, e)
@@ -215,7 +216,8 @@ func (h *httpCaller) call(ctx context.Context, r httpRequest) httpAnswer {
 			h.took = min(time.Since(a.sent), tookAtMost)
 			return a
 		}
-		if h.node = h.nodeAfter(h.node); !rest(ctx, time.Duration(n)*shortestRest/2) {
+		h.node = h.nodeAfter(h.node)
+		if !rest(ctx, time.Duration(n)*shortestRest/2) {
 			return noAnswer(uncertain, a.Message)
 		}
 	}
@@ -224,7 +226,8 @@ func (h *httpCaller) call(ctx context.Context, r httpRequest) httpAnswer {
 // nodeAfter skips the nodes that are gone for good.
 func (h *httpCaller) nodeAfter(node int) int {
 	for names := h.env.Cluster.Nodes(); ; {
-		if node = (node + 1) % len(names); names[node] != "" {
+		node = (node + 1) % len(names)
+		if names[node] != "" {
 			return node
 		}
 	}

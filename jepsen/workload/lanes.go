@@ -62,7 +62,8 @@ func (s *script) fill() {
 // of each try, and hands back any item that it gets.
 func (s *script) claimUntil(reason string, before func()) {
 	for s.hard.Err() == nil {
-		if before(); s.openLoop(s.hard) {
+		before()
+		if s.openLoop(s.hard) {
 			lease, res := s.claimNext(s.hard, s.lane.pattern(), 0)
 			if res.GetField() == reason {
 				return

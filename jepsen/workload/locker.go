@@ -111,7 +111,8 @@ func (w *locker) drawPaths() []string {
 func (w *locker) take(t turn) bool {
 	opening, cancel := context.WithTimeout(w.hard, callPatience)
 	w.loop = keepOpen(opening, w.c.Board(w.env.Board), w.loop, client.LoopOptions{TTL: loopTTL, Label: w.name})
-	if cancel(); w.loop == nil {
+	cancel()
+	if w.loop == nil {
 		return false
 	}
 	work, cancel := context.WithCancel(w.hard)
@@ -124,7 +125,8 @@ func (w *locker) take(t turn) bool {
 		w.item, w.locks, w.beliefs = nil, nil, nil
 	}()
 	if t.forItem {
-		if w.item = w.claimItem(work); w.item == nil {
+		w.item = w.claimItem(work)
+		if w.item == nil {
 			return false
 		}
 		work = w.item.Context()
@@ -141,7 +143,8 @@ func (w *locker) take(t turn) bool {
 		w.finish(endUnlock, nil)
 		return false
 	}
-	if w.dawdle(); t.more != nil && w.lock(work, t.more) {
+	w.dawdle()
+	if t.more != nil && w.lock(work, t.more) {
 		w.dawdle()
 	}
 	return w.finish(t.end, t.paths)

@@ -113,7 +113,8 @@ func (t *tree) employ(i int) *locker {
 			w.drill()
 			return w
 		}
-		if w.run(); !w.crashed {
+		w.run()
+		if !w.crashed {
 			return w
 		}
 		rest(t.load, time.Duration(w.dice.Int64N(int64(time.Second))))

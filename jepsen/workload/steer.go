@@ -241,7 +241,8 @@ func (s *script) finish(key string, meanwhile func()) {
 		case res.GetOutcome() == boardpb.Outcome_OUTCOME_DONE:
 			return
 		default:
-			if s.pauseBriefly(s.hard); meanwhile != nil {
+			s.pauseBriefly(s.hard)
+			if meanwhile != nil {
 				meanwhile()
 			}
 		}

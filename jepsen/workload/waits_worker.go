@@ -158,7 +158,8 @@ func (w *waitWorker) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageS
 		for _, item := range page.Items {
 			answer.Rows = append(answer.Rows, terms.WaitRow{Key: item.Key, Status: item.Status, Result: string(item.Result), By: item.By})
 		}
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			return answer, nil
 		}
 	}

@@ -72,7 +72,8 @@ func (s *provider) admit(id int) (accepted, hangs bool) {
 		return false, false
 	}
 	s.accepted = append(s.accepted, now)
-	if hangs = id%hangEvery == 0 && !s.repaired; hangs {
+	hangs = id%hangEvery == 0 && !s.repaired
+	if hangs {
 		s.hung++
 	}
 	return true, hangs

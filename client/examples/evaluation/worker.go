@@ -104,7 +104,8 @@ func report(ctx context.Context, board *client.Board) (done client.Done, err err
 		if err != nil {
 			return done, err
 		}
-		if total.Answered++; a.Correct {
+		total.Answered++
+		if a.Correct {
 			total.Correct++
 		}
 	}

@@ -79,7 +79,8 @@ func commonestWord(passages []passage) (best string) {
 	weights := map[string]int{}
 	for _, p := range passages {
 		for word := range strings.FieldsFuncSeq(strings.ToLower(p.quote), func(r rune) bool { return !unicode.In(r, unicode.L, unicode.M, unicode.N) }) {
-			if weights[word]++; len(word) > 5 {
+			weights[word]++
+			if len(word) > 5 {
 				weights[word] += 100
 			}
 			if weights[word] > weights[best] {

@@ -49,7 +49,8 @@ func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 		took := time.Since(began)
 		stalled.Reset(stallTime)
 		_ = s.latency.RecordValue(min(took.Microseconds(), slowest)) // this fails only for a value above slowest
-		if s.Ops++; s.Ops == int64(b.Items) {
+		s.Ops++
+		if s.Ops == int64(b.Items) {
 			s.Seconds = took.Seconds()
 			s.charge(before, l.usage())
 			stop()

@@ -49,7 +49,8 @@ func (l *List[T]) Set(v T) {
 	run := &l.runs[i]
 	was := run.size
 	addToRun(run, v)
-	if l.size += run.size - was; len(run.blocks) > runBlocks {
+	l.size += run.size - was
+	if len(run.blocks) > runBlocks {
 		upper := splitRun(run)
 		l.runs = slices.Insert(l.runs, i+1, upper)
 	}
@@ -64,7 +65,8 @@ func (l *List[T]) Delete(v T) (found bool) {
 	if !deleteFromRun(&l.runs[i], v) {
 		return false
 	}
-	if l.size--; l.runs[i].size == 0 && len(l.runs) > 1 {
+	l.size--
+	if l.runs[i].size == 0 && len(l.runs) > 1 {
 		l.runs = slices.Delete(l.runs, i, i+1)
 	}
 	return true

@@ -62,7 +62,8 @@ func addToRun[T sortable[T]](l *sortedRun[T], v T) {
 	case len(values) == listBlock: // v goes inside a full block, which must be split
 		lower, upper := halves(values)
 		l.blocks = slices.Insert(l.blocks, block, lower)
-		if l.blocks[block+1] = upper; i > len(lower) {
+		l.blocks[block+1] = upper
+		if i > len(lower) {
 			block, i = block+1, i-len(lower)
 		}
 		values = l.blocks[block]

@@ -126,7 +126,8 @@ func (s survey) swept(x *state.Txn, f *boardpb.StoredFile) *boardpb.StoredFile {
 	if len(f.Boards) > 0 && len(s.users[f.Sha256]) == 0 {
 		f.TMs = x.T()
 	}
-	if f.Boards = s.users[f.Sha256]; s.removedAt(f) > x.T() {
+	f.Boards = s.users[f.Sha256]
+	if s.removedAt(f) > x.T() {
 		return f
 	}
 	discardBytesOf(x, f)

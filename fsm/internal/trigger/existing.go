@@ -55,7 +55,8 @@ func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
 	if f != nil {
 		f.Lineage = lineageOf(c.x, f, c.trigger.Event)
 	}
-	if c.stopped = !c.mayGoOn() || f != nil && !c.post(f, c.trigger); c.stopped {
+	c.stopped = !c.mayGoOn() || f != nil && !c.post(f, c.trigger)
+	if c.stopped {
 		t := c.x.EditTrigger(c.trigger.Name)
 		t.FromKey, t.FromNumber = strings.Clone(key), number
 	}

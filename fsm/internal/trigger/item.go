@@ -35,7 +35,8 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	x := p.x
 	space := board.SpaceOfItems(x.Schema(), t)
 	// A missing namespace counts as a full board. Only an imported board can lack the namespace for a trigger's items.
-	if p.full = p.full || space == nil; p.full {
+	p.full = p.full || space == nil
+	if p.full {
 		return false
 	}
 	ref := strings.TrimPrefix(f.Ref, "kv:")
@@ -44,7 +45,8 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
 	x.Budget().Spend(3*budget.Change + (len(e.Value)+filelist.Bytes(e.Attachments))/bytesPerUnit)
 	x.Cite(e.Cites)
-	if p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes); p.full {
+	p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes)
+	if p.full {
 		return false
 	}
 	parkReason := ""
@@ -91,7 +93,8 @@ func (p *poster) nextKey(prefix string) string {
 	}
 	for {
 		key := prefix + strconv.FormatUint(p.x.Rev(), 10)
-		if p.numbered[prefix]++; p.numbered[prefix] > 1 {
+		p.numbered[prefix]++
+		if p.numbered[prefix] > 1 {
 			key += "-" + strconv.Itoa(p.numbered[prefix])
 		}
 		if p.x.Key(key) == nil && p.x.Lease(key) == nil {

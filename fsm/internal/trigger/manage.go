@@ -54,7 +54,8 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	case o.StalledForMs > 0 && o.StalledForMs != old.StalledForMs:
 		t = x.EditTrigger(t.Name)
 		// If the board is waiting to see whether a stall begins, the time of that check moves with the new duration.
-		if t.StalledForMs, t.MaxDepth = o.StalledForMs, cmp.Or(o.MaxDepth, t.MaxDepth); t.Stall != nil && t.Stall.Cause == "" {
+		t.StalledForMs, t.MaxDepth = o.StalledForMs, cmp.Or(o.MaxDepth, t.MaxDepth)
+		if t.Stall != nil && t.Stall.Cause == "" {
 			t.Stall.CheckTMs += t.StalledForMs - old.StalledForMs
 		}
 	case o.MaxDepth > 0 && o.MaxDepth != old.MaxDepth:

@@ -25,20 +25,23 @@ func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *board
 	if old != nil && (old.Event != onSchedule || old.Post != t.Post) {
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
 	}
-	if t.Progress = new(boardpb.ScheduleProgress); old != nil {
+	t.Progress = new(boardpb.ScheduleProgress)
+	if old != nil {
 		t = proto.CloneOf(old)
 		t.MaxDepth = cmp.Or(o.MaxDepth, t.MaxDepth)
 	}
 	was, now := t.Schedule, proto.CloneOf(s)
 	// A pause is stored in the progress and not in the schedule. putSchedule applies it.
-	if now.Paused = nil; now.Cron != "" {
+	now.Paused = nil
+	if now.Cron != "" {
 		now.Tz = cmp.Or(now.Tz, was.GetTz(), "UTC")
 	}
 	if len(now.Value) == 0 {
 		now.Value = was.GetValue()
 	}
 	// If the times are new or have changed, they count only from now on.
-	if t.Schedule = now; was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
+	t.Schedule = now
+	if was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
 		beginNow(x, t.Progress)
 	}
 	size, limit := len(scheduledInput(t, &boardpb.ScheduleDue{})), inputLimit(x.Settings(), board.SpaceOfItems(x.Schema(), t))
@@ -87,7 +90,8 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 // beginNow moves the mark to the present, so that only future times are due. A leader whose clock is behind may later move the
 // mark back. beginNow therefore also records the present as a posted time, so that earlier times stay dealt with even then.
 func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
-	if markNow(x, p); p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
+	markNow(x, p)
+	if p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
 		remember(p, p.MarkMs, false)
 	}
 }

@@ -167,7 +167,8 @@ func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 		key, hold = cmp.Or(key, x.FirstClaimable(on, spaces, claimant, 0)), cmp.Or(hold, x.PatternHold(on, spaces, claimant))
 	}
 	look("")
-	if x.Workers(func(w *boardpb.Loop) { look(w.Principal) }); key != "" {
+	x.Workers(func(w *boardpb.Loop) { look(w.Principal) })
+	if key != "" {
 		return key, state.Hold{}
 	}
 	return "", hold

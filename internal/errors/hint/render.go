@@ -32,7 +32,8 @@ func HTTP(w *boardpb.Wording) string {
 			return POSIX.command(name, words, nil)
 		}
 		route, body, hasBody := strings.Cut(withoutEmptyParts(a.Route, words), " with ")
-		if route = fillSlots(route, words, escapeURL); hasBody {
+		route = fillSlots(route, words, escapeURL)
+		if hasBody {
 			route += " with " + fillSlots(body, words, quoteJSON)
 		}
 		return route
@@ -62,7 +63,8 @@ func (s Syntax) command(name string, words []word, flags GlobalFlags) string {
 	form := withoutEmptyParts(a.Args, words)
 	args, given := fillSlots(form, words, s.Quote), strings.Fields(form)
 	for _, extra := range words[min(a.slots(), len(words)):] {
-		if args += " " + extra.escaped(s.Quote); extra.literal {
+		args += " " + extra.escaped(s.Quote)
+		if extra.literal {
 			given = append(given, extra.text)
 		}
 	}

@@ -52,7 +52,8 @@ func Of(call Call, r *boardpb.Result) Step {
 		if s.Name == "" {
 			s.Name, s.shell, s.http = rule.step, cmp.Or(rule.shell, rule.say), cmp.Or(rule.http, rule.say)
 		}
-		if s.tool = rule.tool; s.tool != "" {
+		s.tool = rule.tool
+		if s.tool != "" {
 			break
 		}
 	}

@@ -68,7 +68,8 @@ func Course(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 		}
 		return text
 	}
-	if text += where + " ended"; a.BeganWallMs > 0 {
+	text += where + " ended"
+	if a.BeganWallMs > 0 {
 		text += " after " + span(a.RanMs)
 	}
 	cause := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(a.EndedBy.String(), "ENDED_BY_")), "_", " ")

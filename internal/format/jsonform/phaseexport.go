@@ -35,7 +35,8 @@ func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadO
 		if err != nil {
 			return nil, 0, err
 		}
-		if maxBytes -= proto.Size(got); maxBytes < 0 {
+		maxBytes -= proto.Size(got)
+		if maxBytes < 0 {
 			return nil, 0, ErrDocumentTooLarge
 		}
 		for _, row := range got.GetPhases() {
@@ -52,7 +53,8 @@ func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadO
 		if err != nil {
 			return nil, 0, err
 		}
-		if maxBytes -= proto.Size(got); maxBytes < 0 {
+		maxBytes -= proto.Size(got)
+		if maxBytes < 0 {
 			return nil, 0, ErrDocumentTooLarge
 		}
 		for _, c := range got.GetConflicts() {

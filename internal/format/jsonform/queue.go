@@ -32,7 +32,8 @@ func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
 		n    uint64
 	}{{"ready", c.GetReady()}, {"held", c.GetHeld()}, {"delayed", c.GetDelayed()}, {"blocked", c.GetBlocked()}, {"parked", c.GetParked()},
 		{"cancelled", c.GetCancelled()}} {
-		if total += status.n; status.n > 0 {
+		total += status.n
+		if status.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", status.n, status.name))
 		}
 	}

@@ -72,7 +72,8 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("overlap", r.GetOverlap())
 	o.AddSet("missing", r.GetMissing())
 	if attempttext.Offered(r) {
-		if o.Add("offered", true); r.Message == "" {
+		o.Add("offered", true)
+		if r.Message == "" {
 			o.Add("message", "offered; "+attempttext.AfterOffer)
 		}
 	}

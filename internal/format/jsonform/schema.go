@@ -101,7 +101,8 @@ func ParseSurfaces(words []string) (out []boardpb.Surface, err error) {
 	for _, word := range words {
 		found := false
 		for surface, name := range known {
-			if found = name == word; found {
+			found = name == word
+			if found {
 				out = append(out, surface)
 				break
 			}

@@ -45,7 +45,8 @@ func HasLoneSurrogate(raw []byte) bool {
 			continue
 		}
 		if first := unitAt(i); utf16.IsSurrogate(first) {
-			if i += 6; utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
+			i += 6
+			if utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
 				return true
 			}
 		}

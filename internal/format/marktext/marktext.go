@@ -34,7 +34,8 @@ func Sentence(m *boardpb.Mark) string {
 
 // InputWarnings has one sentence, without a full stop, for each thing that a job must know about its inputs.
 func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
-	if warnings = Missing(notes.GetGaps()); notes.GetGaps().GetOutdatedBy() != "" {
+	warnings = Missing(notes.GetGaps())
+	if notes.GetGaps().GetOutdatedBy() != "" {
 		warnings = append(warnings, Outdated(notes.Gaps.OutdatedBy))
 	}
 	if source := notes.GetGaps().GetDoubtfulSource(); source != "" {

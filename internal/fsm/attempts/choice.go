@@ -70,7 +70,8 @@ type Choice struct {
 func (c Choice) Granted(x *state.Txn, generation uint64) {
 	for _, s := range c.probes {
 		s = proto.CloneOf(s)
-		if s.ProbeKey, s.ProbeGeneration = c.Key, generation; !x.AtLevel(state.Level5) {
+		s.ProbeKey, s.ProbeGeneration = c.Key, generation
+		if !x.AtLevel(state.Level5) {
 			s.Probes++
 		}
 		x.PutFailureStreak(s)
@@ -150,7 +151,8 @@ func (c *chooser) skips(key string) bool {
 // succeed.
 func (c *chooser) chooseFirst(skips func(key string) bool) {
 	avoids := func(key string) bool { return skips(key) || c.keepsPausing(c.x.Lease(key)) }
-	if c.Key = c.claim.firstExcept(c.x, avoids); c.Key != "" || c.claim.Spaces == nil {
+	c.Key = c.claim.firstExcept(c.x, avoids)
+	if c.Key != "" || c.claim.Spaces == nil {
 		return
 	}
 	c.x.SampleClaimable(c.claim.Pattern, c.claim.Spaces, c.claim.Claimant, c.claim.Op.After, func(key string) {

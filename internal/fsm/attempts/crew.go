@@ -97,7 +97,8 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 		if !m.pattern.Overlaps(items) {
 			continue
 		}
-		if serving++; restsMs(c.Board, m.record) > 0 {
+		serving++
+		if restsMs(c.Board, m.record) > 0 {
 			resting++
 		} else if m.unfit {
 			failing++
@@ -262,13 +263,15 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 	backsOff := func(s *boardpb.FailureStreak) bool {
 		return len(s.GetKeys()) > 0 && c.backsOff(worker, s, s.Keys[len(s.Keys)-1])
 	}
-	if h.BacksOff = backsOff(s); h.BacksOff {
+	h.BacksOff = backsOff(s)
+	if h.BacksOff {
 		h.PauseMs, h.RidesOutMs = c.pauseMs(s, longestPauseMs), c.rideOutLeftMs(worker, s)
 		return h
 	}
 	for slot := range slotsOf(worker) {
 		if s := c.Board.StreakNamed(retryfor.SlotName(worker, slot)); backsOff(s) {
-			if h.FailingSlots = append(h.FailingSlots, slot); len(h.FailingSlots) == 1 {
+			h.FailingSlots = append(h.FailingSlots, slot)
+			if len(h.FailingSlots) == 1 {
 				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)
 			}
 		}

@@ -31,7 +31,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 			granted = l
 		}
 		log := changedLog(x, granted, Listed(l)[0])
-		if log.Ended, log.PausedWorker = true, e.PausesWorker; e.Failed {
+		log.Ended, log.PausedWorker = true, e.PausesWorker
+		if e.Failed {
 			log.RetryTMs = x.T() + e.RetryAfterMs
 		}
 		if e.KeepsOutput {

@@ -41,7 +41,8 @@ func (c *Crew) backOffAtLevel4(worker *boardpb.Loop) (backsOff bool, pauseMs int
 func chooseAtLevel4(x *state.Txn, worker *boardpb.Loop, claim Claim) (c Choice) {
 	crew := Crew{Board: x}
 	if backsOff, pauseMs := crew.backOffAtLevel4(worker); backsOff {
-		if c.probes = append(c.probes, x.FailureStreak(worker)); pauseMs > 0 || crew.runningProbe(c.probes[0]) != nil {
+		c.probes = append(c.probes, x.FailureStreak(worker))
+		if pauseMs > 0 || crew.runningProbe(c.probes[0]) != nil {
 			return Choice{Why: boardpb.FieldBackingOff, PauseMs: cmp.Or(pauseMs, askAgainMs)}
 		}
 	}
@@ -72,7 +73,8 @@ func noteSuccess(x *state.Txn, key string, byWorker bool) {
 		isFirstSuccess := isSuspect(s) && !s.OthersSucceeded
 		if (timeIsOld || isFirstSuccess) && patternOf(s.Pattern).Match(key) {
 			s = proto.CloneOf(s)
-			if s.OthersSucceeded = isSuspect(s); timeIsOld {
+			s.OthersSucceeded = isSuspect(s)
+			if timeIsOld {
 				s.OthersTMs = x.T()
 			}
 			x.PutFailureStreak(s)

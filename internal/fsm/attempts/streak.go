@@ -118,7 +118,8 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	old, slot := streaksOf(x, loop)
 	// The success ends the slot's streak. For a worker with a single slot, the worker's streak stands for that of the slot.
-	if forget(x, slot); old.GetFailures() > 0 && slotsOf(loop) == 0 {
+	forget(x, slot)
+	if old.GetFailures() > 0 && slotsOf(loop) == 0 {
 		slot = old
 	}
 	// The items are to blame only if the streak was short, and began after the worker's last outage.

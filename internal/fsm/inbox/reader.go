@@ -70,7 +70,8 @@ func NewReader(b *state.Board, q Query) *Reader {
 		l := b.Lease(job.Key)
 		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
 			// Only the item's latest attempt gets messages. An earlier one has an empty inbox.
-			if r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation}); generation == l.Generation {
+			r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation})
+			if generation == l.Generation {
 				r.addJob(q, l, held)
 			}
 			return r
@@ -84,7 +85,8 @@ func heldItems(b *state.Board, loop *boardpb.Loop) (items []*boardpb.Lease) {
 	left := loop.Holds
 	b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, "", func(key string, l *boardpb.Lease) bool {
 		if l.Loop == loop.Id {
-			if left--; l.Posted {
+			left--
+			if l.Posted {
 				items = append(items, b.Lease(key))
 			}
 		}

@@ -64,10 +64,12 @@ func (s Source) Includes(user, item *boardpb.Lease) bool {
 func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
 	v := cmp.Or(proto.CloneOf(l.Lineage), &boardpb.Lineage{})
 	v.Gaps = cmp.Or(v.Gaps, &boardpb.InputGaps{})
-	if edit(v); proto.Size(v.Gaps) == 0 {
+	edit(v)
+	if proto.Size(v.Gaps) == 0 {
 		v.Gaps = nil
 	}
-	if l.Lineage = v; proto.Size(v) == 0 {
+	l.Lineage = v
+	if proto.Size(v) == 0 {
 		l.Lineage = nil
 	}
 }

@@ -32,7 +32,8 @@ func Append(log []*boardpb.Output, pieces ...*boardpb.Output) []*boardpb.Output 
 	var kept []*boardpb.Output
 	for _, piece := range all {
 		surplus := min(max(sizes[piece.Stdout]-boardpb.LogTailBytes, 0), len(piece.Data))
-		if sizes[piece.Stdout] -= surplus; surplus < len(piece.Data) {
+		sizes[piece.Stdout] -= surplus
+		if surplus < len(piece.Data) {
 			kept = append(kept, From(piece, piece.Offset+uint64(surplus)))
 		}
 	}

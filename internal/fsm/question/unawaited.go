@@ -87,7 +87,8 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	switch {
 	case !l.Pending() && (j.mayWaitAnew || !j.hasWaited):
 		r.Field, r.Message = fieldJobStopped, name+" is "+l.Status().Word()+", so it uses an answer only if somebody retries it afterwards"
-		if advice = hint.New("{retry $key}", j.key); l.GetCancelled() {
+		advice = hint.New("{retry $key}", j.key)
+		if l.GetCancelled() {
 			advice = hint.New("{retry-cancelled $key}", j.key)
 		}
 	case j.hasAnswer:

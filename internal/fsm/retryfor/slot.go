@@ -98,7 +98,8 @@ func (s Slot) HasFailedLately() bool {
 // NoteFailure records that the job of a held lease has failed on the slot of a loop.
 func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	s := SlotOf(x, loop, loop.Process.GetSlot())
-	if s.Streak = proto.CloneOf(s.Streak); s.Streak == nil {
+	s.Streak = proto.CloneOf(s.Streak)
+	if s.Streak == nil {
 		s.Streak = &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
 	}
 	streak := s.Streak

@@ -43,7 +43,8 @@ func Notify(t *boardpb.Trigger, nowMs int64, post func() bool) {
 		s.Notified = true
 		return
 	}
-	if s.Notified = post(); s.Notified {
+	s.Notified = post()
+	if s.Notified {
 		s.Notices = next
 	}
 }

@@ -43,7 +43,8 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 		return response
 	}
 	plain := withReport()
-	if plain.Command = counts.BelowLevel6(plain.Command); plain.Command != nil {
+	plain.Command = counts.BelowLevel6(plain.Command)
+	if plain.Command != nil {
 		response = c.Conn.Apply(ctx, plain)
 	}
 	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {

@@ -75,7 +75,8 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 		if !r.Accepted {
 			return nil
 		}
-		if last = r; onlyAsks {
+		last = r
+		if onlyAsks {
 			return errors.New("the caller has sent no bytes")
 		}
 		return nil

@@ -216,7 +216,8 @@ func eachElement(path string, raw []byte, visit func(path, name string, raw []by
 			inner = path + "[" + strconv.Itoa(i) + "]"
 		} else {
 			name = unquote(quoted)
-			if inner = memberPath(path, name); seen[name] {
+			inner = memberPath(path, name)
+			if seen[name] {
 				return badRequest(inner, "send it once", "the field %.100q is repeated", inner)
 			}
 			seen[name] = true

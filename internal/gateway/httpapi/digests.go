@@ -72,7 +72,8 @@ func planArchive(q *request, in *struct {
 }) (jsonform.Object, error) {
 	query := &wirepb.ArchiveQuery{Desk: in.Desk}
 	if in.Through != nil {
-		if query.Through = *in.Through; query.Through == 0 {
+		query.Through = *in.Through
+		if query.Through == 0 {
 			return nil, badRequest("through", "leave it out to archive every digested message", "through=0 names no message")
 		}
 	}

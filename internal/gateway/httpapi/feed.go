@@ -141,7 +141,8 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 	var caughtUp bool
 	err = f.watch(ctx, f.request(), func(m *wirepb.WatchResponse) error {
 		err := f.advance(ctx, m, func(e *wirepb.WatchEvent) error {
-			if more = len(events) == limit || size >= maxEventPageBytes; more {
+			more = len(events) == limit || size >= maxEventPageBytes
+			if more {
 				f.cursor = last
 				return errEnough
 			}

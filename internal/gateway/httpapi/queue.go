@@ -276,7 +276,8 @@ func purgeItems(q *request, in *struct {
 		total.Results += res.Tally.GetPurgedResults()
 		total.Bytes += res.Tally.GetPurgedBytes()
 		total.Needed += res.Tally.GetNeeded()
-		if after = res.Key; after == "" {
+		after = res.Key
+		if after == "" {
 			o := jsonform.Purged(total, in.DryRun)
 			o.AddSet("replayed", res.Replayed)
 			return o, nil

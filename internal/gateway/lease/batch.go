@@ -254,7 +254,8 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 			return err
 		}
 		// The remaining results answer the claims, so turn i into an index of claims.
-		if i -= len(endings); claims[i].Outcome == boardpb.Outcome_OUTCOME_OK {
+		i -= len(endings)
+		if claims[i].Outcome == boardpb.Outcome_OUTCOME_OK {
 			one := *c
 			if grants[i], err = one.accept(ctx, claims[i]); leaseLost(err) { // a retry, and the lease has ended since the first try
 				claims[i], err = refusalOf(err), nil
@@ -262,7 +263,8 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 		}
 		return err
 	})
-	if got.Grants = slices.Concat(grants...); len(claims) > 0 {
+	got.Grants = slices.Concat(grants...)
+	if len(claims) > 0 {
 		err = cmp.Or(err, ctx.Err())
 	}
 	if i := slices.IndexFunc(claims, func(res *boardpb.Result) bool { return res.Outcome != boardpb.Outcome_OUTCOME_OK }); i >= 0 {

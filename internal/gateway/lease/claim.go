@@ -121,7 +121,8 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 	releaseKey := func() {}
 	// Use the caller's idempotency key, or else reserve one. Tests can switch on the bug M43, which ignores the
 	// caller's key, so that a retry becomes a new claim.
-	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") {
+	c.key = c.who.Key
+	if c.key == "" || planted.Bug("M43") {
 		c.key, releaseKey = c.who.Client.ReserveKey()
 	}
 	if c.WaitMs > 0 && c.lock == nil {

@@ -161,7 +161,8 @@ func (ls *Loops) heartbeatLocks(ctx context.Context, who Caller, incarnation str
 			return nil, err
 		}
 		for i, answer := range answers {
-			if ended = append(ended, answer.Ended...); part[i].Item == "" { // a lock for an item keeps the item's expiry
+			ended = append(ended, answer.Ended...)
+			if part[i].Item == "" { // a lock for an item keeps the item's expiry
 				part[i].ExpiresInMs = answer.ExpiresInMs
 			}
 		}

@@ -97,7 +97,8 @@ func (o *openWaits) add(id callID, cancel context.CancelFunc) (remove func()) {
 		cancel()
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if o.calls[id] = slices.DeleteFunc(o.calls[id], func(other *context.CancelFunc) bool { return other == &cancel }); len(o.calls[id]) == 0 {
+		o.calls[id] = slices.DeleteFunc(o.calls[id], func(other *context.CancelFunc) bool { return other == &cancel })
+		if len(o.calls[id]) == 0 {
 			delete(o.calls, id)
 		}
 	}

@@ -171,7 +171,8 @@ func (k *keeper) renew(ctx context.Context) {
 	loops, joins := slices.Collect(maps.Keys(k.loops)), k.joins
 	// An agent that a worker started uses the worker's loop. Unless the agent holds leases of its own, we leave
 	// that loop to the worker to renew, so that the item becomes free again if the worker dies.
-	if k.joins = false; k.agent.Item != nil && len(k.held) == 0 {
+	k.joins = false
+	if k.agent.Item != nil && len(k.held) == 0 {
 		loops = nil
 	}
 	k.mu.Unlock()
@@ -287,7 +288,8 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 			return err
 		})
 	}
-	if err = releases.Wait(); k.shared {
+	err = releases.Wait()
+	if k.shared {
 		return err
 	}
 	return loop.Close(ctx) // this also frees what could not be released

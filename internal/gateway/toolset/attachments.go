@@ -138,7 +138,8 @@ func listFiles(row *wirepb.AttachmentsRow, fromLine int64) string {
 func fileRows(files []*boardpb.Attachment, room int) (rows lines) {
 	for _, f := range files {
 		row := fmt.Sprintf("file: %s (%d bytes)", f.Name, f.Size)
-		if room -= len(fence.Line(row)) + len("\n  "); room < 0 {
+		room -= len(fence.Line(row)) + len("\n  ")
+		if room < 0 {
 			break
 		}
 		rows = append(rows, row)

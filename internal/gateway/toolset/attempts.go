@@ -50,7 +50,8 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 		rows.add("all attempts together: %s", attempttext.Counts(log.Sums))
 	}
 	out.add("The attempts at %s, the newest first:\n%s", in.Log, modeltext.Fence(rows.String()))
-	if out = append(out, describeLandings(why)...); shown == nil {
+	out = append(out, describeLandings(why)...)
+	if shown == nil {
 		return ok("%s\nThe board does not list generation %d.", out, in.Generation)
 	}
 	text, notes := logText(log), attempttext.Caveats(shown)
@@ -87,7 +88,8 @@ func logText(log *wirepb.LogsAnswer) string {
 // endWithin returns an end of text that takes at most room bytes once it is escaped.
 func endWithin(text string, room int) string {
 	for size := room; ; size = size * 3 / 4 {
-		if text = text[runeStart(text, max(0, len(text)-size)):]; len(fence.Lines(text)) <= room {
+		text = text[runeStart(text, max(0, len(text)-size)):]
+		if len(fence.Lines(text)) <= room {
 			return text
 		}
 	}

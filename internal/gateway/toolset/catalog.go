@@ -87,7 +87,8 @@ func (c *Catalog) Select(names string) (Set, error) {
 		// Some toolsets include another, because their answers tell the model to call its tools.
 		bits, known := map[string]toolsets{"": 0, "default": 0, "phases": phases, "supervisor": supervisor | phases, "transcript": transcript,
 			"moderator": moderator | transcript, "memory": memory, "all": phases | supervisor | transcript | moderator | memory}[strings.TrimSpace(name)]
-		if set.chosen |= bits; !known {
+		set.chosen |= bits
+		if !known {
 			return Set{}, &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "toolsets",
 				Message: fmt.Sprintf("there is no toolset %.32q", name), Hint: "choose phases, supervisor, transcript, moderator, memory or all"}}
 		}

@@ -133,7 +133,8 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		out.add("(prerequisites may be left out; bb_claim with this key alone lists them)")
 	}
 	if again := r.Retried; again != nil {
-		if out.add("sent back by %s", again.By); again.Note != "" {
+		out.add("sent back by %s", again.By)
+		if again.Note != "" {
 			out.add("%s", indent(again.Note))
 		}
 		if again.ResultRef != "" {
@@ -144,7 +145,8 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		}
 	}
 	for i, need := range r.Needs {
-		if room -= len(need.Key) + len(need.ResultRef) + len("needed , result: \n"); room < 0 && i > 0 {
+		room -= len(need.Key) + len(need.ResultRef) + len("needed , result: \n")
+		if room < 0 && i > 0 {
 			out.add("(and %d more prerequisites; bb_claims with status done lists their results)", len(r.Needs)-i)
 			break
 		}
@@ -164,7 +166,8 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		if p.PartialOmitted > 0 {
 			line += fmt.Sprintf(" and %d older keys", p.PartialOmitted)
 		}
-		if out.add("%s", line); p.Reason != "" {
+		out.add("%s", line)
+		if p.Reason != "" {
 			out.add("%s", indent(p.Reason))
 		}
 	}

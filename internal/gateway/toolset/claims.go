@@ -130,7 +130,8 @@ func describeCounts(queue *wirepb.QueueAnswer) string {
 func describeRules(rows []*wirepb.RuleRow) (out lines) {
 	rows = slices.DeleteFunc(rows, func(row *wirepb.RuleRow) bool { return row.HoldsBack == "" })
 	for _, row := range rows[:min(len(rows), listedRules)] {
-		if out.add("%s", heldBack(row.Rule.Pattern, row.HoldsBack)); row.Rule.Reason != "" {
+		out.add("%s", heldBack(row.Rule.Pattern, row.HoldsBack))
+		if row.Rule.Reason != "" {
 			out.add("%s", indent(row.Rule.Reason))
 		}
 	}
@@ -174,7 +175,8 @@ func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string
 			if word(row.Status, "ITEM_STATUS_") != in.Status {
 				continue
 			}
-			if room -= len(fence.Lines(describeItem(row, false))); in.Status == "held" {
+			room -= len(fence.Lines(describeItem(row, false)))
+			if in.Status == "held" {
 				room -= 2*len(row.Lease.Key) + leaseLineBytes
 			}
 			if len(rows) == pageRows || room < 0 && len(rows) > 0 {

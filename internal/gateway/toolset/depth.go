@@ -36,7 +36,8 @@ func (d *Depths) note(depth uint32) {
 	if d == nil {
 		return
 	}
-	if d.claimed.Store(true); depth > 0 {
+	d.claimed.Store(true)
+	if depth > 0 {
 		d.deep.Store(true)
 	}
 }

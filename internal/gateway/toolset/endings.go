@@ -120,7 +120,8 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 			return false, err
 		}
 		got, err := r.read(inprocess.Patient(ctx), page.next)
-		if got.running = len(running) > 0; err == nil {
+		got.running = len(running) > 0
+		if err == nil {
 			page = got
 		}
 		return len(page.items) > 0 || !page.running, err
@@ -204,7 +205,8 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 		}
 	}
 	for _, item := range items {
-		if page.next.key = item.Key; !endedLater[item.Key] {
+		page.next.key = item.Key
+		if !endedLater[item.Key] {
 			page.add(item, page.next)
 		}
 	}
@@ -224,7 +226,8 @@ func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wir
 // addLater adds items that have ended since the first call.
 func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	events, more, err := r.events(ctx, &page.next, pageRows)
-	if page.more = more; err != nil {
+	page.more = more
+	if err != nil {
 		return err
 	}
 	var keys []string

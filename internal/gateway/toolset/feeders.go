@@ -36,11 +36,13 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 	}
 	// No second count is needed if there are no feeders, or if we have looked for the agent's item before. Nor is it
 	// needed for an agent that a worker started, whose item the context already names.
-	if w.last = queue; queue.Feeders.GetAwaited() == 0 || w.ownRead || a.Item != nil {
+	w.last = queue
+	if queue.Feeders.GetAwaited() == 0 || w.ownRead || a.Item != nil {
 		return queue, nil
 	}
 	held, err := a.heldItems(ctx)
-	if w.ownRead = err == nil; len(held) == 0 {
+	w.ownRead = err == nil
+	if len(held) == 0 {
 		return queue, err
 	}
 	feeds := func(l *boardpb.Lease) bool {

@@ -99,7 +99,8 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
 			return ok("%s%s", offeredText(h.Key), a.uncitedInResult(ctx, h.Key, in))
 		}
-		if text = "completed " + h.Key; res.GetResultRef() != "" {
+		text = "completed " + h.Key
+		if res.GetResultRef() != "" {
 			text += "; the result is " + res.ResultRef
 		}
 	case "fail", "park":

@@ -88,7 +88,8 @@ func startOfResult(ctx context.Context, b *client.Board, need *boardpb.Need, byt
 	for _, mark := range part.Marks {
 		row += modeltext.Mark(mark)
 	}
-	if row += "\n" + indent(part.Content); part.Truncated {
+	row += "\n" + indent(part.Content)
+	if part.Truncated {
 		row += fmt.Sprintf("… (%d bytes in all)", part.Bytes)
 	}
 	return row

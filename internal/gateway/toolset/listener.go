@@ -84,7 +84,8 @@ func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Re
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	anew := l.incarnation != "" && l.incarnation != incarnation
-	if l.incarnation = incarnation; anew {
+	l.incarnation = incarnation
+	if anew {
 		l.rev, l.message, l.ahead = nil, nil, nil
 		return false
 	}

@@ -270,11 +270,13 @@ func describeInbox(rows []*wirepb.ProjectRow, from int) (text string, whole int)
 	room := messageBytes
 	for _, row := range rows {
 		content := row.Message.Content[runeStart(row.Message.Content, from):]
-		if from = 0; row.ArchivedBy > 0 {
+		from = 0
+		if row.ArchivedBy > 0 {
 			content = "(its text was archived)"
 		}
 		one := describeMessage(row.Message, content)
-		if room -= len(fence.Lines(one)); room < 0 && (len(out) > 0 || len(content) > messageBytes/escapedSize) {
+		room -= len(fence.Lines(one))
+		if room < 0 && (len(out) > 0 || len(content) > messageBytes/escapedSize) {
 			break
 		}
 		out = append(out, one)

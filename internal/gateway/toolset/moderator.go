@@ -47,7 +47,8 @@ func planDigest(ctx context.Context, a *Agent, in digestInput) (*client.Observat
 	skip := int(min(in.Skip, int64(len(plan.Text))))
 	text, kept, all := modeltext.FirstRows(modeltext.SkipRows(plan.Text, messageStart, skip), messageStart, len(plan.Text))
 	// The hash proves that the model has seen all the messages, so only the answer with the last of them gives it.
-	if text = withWayToTheRest(text); kept < all {
+	text = withWayToTheRest(text)
+	if kept < all {
 		return ok("%s\nFor the rest, call msg_digest with %sskip %d", text, where, skip+kept)
 	}
 	due := "A summary is due."

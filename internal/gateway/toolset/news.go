@@ -129,7 +129,8 @@ func keepsNoPosition(err error) bool {
 func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	opts = a.Listener.positions()
 	opts.AfterRev = cmp.Or(opts.AfterRev, a.NewsRev)
-	if opts.Loop, opts.Job = a.loopID(ctx), a.job(); opts.Job == nil {
+	opts.Loop, opts.Job = a.loopID(ctx), a.job()
+	if opts.Job == nil {
 		opts.HeldBy = opts.Loop
 	}
 	return opts
@@ -236,7 +237,8 @@ func (a *Agent) EndingOnNews(ctx context.Context, loop *client.Loop) (_ context.
 	answered := lease.CancelOnInterrupt(ctx, loop.Board(), loop.ID(), key)
 	return client.WithIdempotencyKey(ctx, key), func() {
 		// If the context has ended, the client still uses the key to withdraw the wait, so the key stays reserved.
-		if answered(); ctx.Err() == nil {
+		answered()
+		if ctx.Err() == nil {
 			release()
 		}
 	}

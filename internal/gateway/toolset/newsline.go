@@ -90,7 +90,8 @@ func describeLosses(losses []loss, named int) (sentences lines) {
 func someOf(names []string, limit int, more uint64) string {
 	shown := min(len(names), limit)
 	text := strings.Join(names[:shown], ", ")
-	if more += uint64(len(names) - shown); shown == 0 {
+	more += uint64(len(names) - shown)
+	if shown == 0 {
 		return counted(more, "key")
 	}
 	if more > 0 {

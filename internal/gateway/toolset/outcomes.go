@@ -175,7 +175,8 @@ func (a *Agent) stillRunning(ctx context.Context, b *client.Board, in claimsInpu
 		if err != nil || orHeld && queue.Counts.GetHeld() > 0 {
 			return nil, err
 		}
-		if queue.Open = false; running == nil && client.MoreToCome(queue) {
+		queue.Open = false
+		if running == nil && client.MoreToCome(queue) {
 			running = awaited[i:]
 		}
 		if running != nil && !orHeld {
@@ -214,7 +215,8 @@ func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summ
 		if err != nil {
 			return "", nil, err
 		}
-		if items = append(items, slices.DeleteFunc(page.Items, in.leavesOut)...); len(items) > pageRows {
+		items = append(items, slices.DeleteFunc(page.Items, in.leavesOut)...)
+		if len(items) > pageRows {
 			break
 		}
 	}
@@ -301,7 +303,8 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 		line += " [" + warning + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)
-	if line += landingLines(item.Landing, room); text == "" {
+	line += landingLines(item.Landing, room)
+	if text == "" {
 		return line
 	}
 	return line + "\n" + indent(startOf(text, room))

@@ -90,7 +90,8 @@ func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant,
 	}
 	g := lease.Grant{Handle: h, Result: r, Attempt: attemptOf(record)}
 	g.Input, err = b.InputOf(ctx, r)
-	if g.InputGone = errors.Is(err, client.ErrCompacted); g.InputGone {
+	g.InputGone = errors.Is(err, client.ErrCompacted)
+	if g.InputGone {
 		err = nil
 	}
 	return g, err

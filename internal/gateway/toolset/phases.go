@@ -204,7 +204,8 @@ func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observati
 		return nil, err
 	}
 	seen := &client.Observation{Outcome: "ok", Ref: fmt.Sprintf("phase:%s@%d", in.Phase, res.Version), Version: res.Version}
-	if seen.Text = "wrote " + seen.Ref; in.Complete {
+	seen.Text = "wrote " + seen.Ref
+	if in.Complete {
 		a.finished("phase:"+in.Phase, 0)
 		seen.Text = "completed " + seen.Ref
 	}

@@ -115,7 +115,8 @@ func (a *Agent) warnOfPauses(ctx context.Context, items []*boardpb.Item) (out li
 	for _, row := range rules.GetRules() {
 		pattern := row.GetRule().GetPattern()
 		if row.GetRule().Stops() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keyset.Match(pattern, item.Key) }) {
-			if out = append(out, warnOfBudget(row.Rule)...); row.Rule.Paused {
+			out = append(out, warnOfBudget(row.Rule)...)
+			if row.Rule.Paused {
 				paused = append(paused, pattern)
 			}
 		}

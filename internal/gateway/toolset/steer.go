@@ -169,7 +169,8 @@ func (in steerInput) changes() (c client.Changes, fields []string, err error) {
 			fields = append(fields, name)
 		}
 	}
-	if slices.Sort(fields); len(fields) == 0 {
+	slices.Sort(fields)
+	if len(fields) == 0 {
 		return c, nil, badInput("edit needs text, needs, after, priority or for")
 	}
 	c.Priority, err = priorityOf(in.Priority)

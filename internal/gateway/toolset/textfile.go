@@ -25,7 +25,8 @@ type textEncoding struct {
 // encodingOf tells the encoding from the start of a file, or says what the file is instead.
 func encodingOf(head []byte) (e textEncoding, problem string) {
 	begins := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
-	switch e.name = "UTF-8"; {
+	e.name = "UTF-8"
+	switch {
 	case begins("%PDF-"): // its start can look like text
 		return e, "a PDF"
 	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):

@@ -49,7 +49,8 @@ func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 		}
 		var number uint64
 		for _, row := range page.Rows {
-			switch number = row.Message.Sequence; {
+			number = row.Message.Sequence
+			switch {
 			case !slices.ContainsFunc(shown, func(s *wirepb.ProjectRow) bool { return s.Message.Sequence == number }):
 				skipped = true
 			case skipped:

@@ -15,7 +15,8 @@ type List struct {
 // has a slash, and keeps its capitals. One slash at its start is dropped, so that /plan can mean the key plan and not a name.
 func Parse(to []string) (l List) {
 	for _, one := range to {
-		switch one = strings.TrimPrefix(strings.TrimSpace(one), "@"); {
+		one = strings.TrimPrefix(strings.TrimSpace(one), "@")
+		switch {
 		case strings.Contains(one, "/"):
 			l.Keys = append(l.Keys, strings.TrimPrefix(one, "/"))
 		case strings.EqualFold(one, All):

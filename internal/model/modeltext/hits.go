@@ -27,7 +27,8 @@ func Hits(q *wirepb.FindQuery, found *wirepb.FindAnswer) string {
 	return Shrink(len(found.Hits), 1, func(shown int) string {
 		rows, cut := make([]string, shown), ""
 		for i, hit := range found.Hits[:shown] {
-			if rows[i] = describeHit(hit); hit.Truncated && cut == "" {
+			rows[i] = describeHit(hit)
+			if hit.Truncated && cut == "" {
 				cut = hit.Ref
 			}
 		}

@@ -145,7 +145,8 @@ func (s *schema) convertNumber(name, text string) (json.RawMessage, error) {
 	// A text that is no number may be a duration such as "2m". That is accepted for an argument in seconds.
 	if text == "null" || json.Unmarshal([]byte(text), &n) != nil {
 		d, err := time.ParseDuration(text)
-		if n = d.Seconds(); err != nil || !strings.Contains(s.Description, "seconds") {
+		n = d.Seconds()
+		if err != nil || !strings.Contains(s.Description, "seconds") {
 			return nil, fmt.Errorf("%s is %.64q, and must be a number", name, text)
 		}
 	}

@@ -73,7 +73,8 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			if tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
 				return a.conn, a.err
 			}
-			if failure.direct = a.err; tunnel == nil {
+			failure.direct = a.err
+			if tunnel == nil {
 				askProxy = time.After(0)
 			}
 			if platform.IsErrno(a.err, syscall.ECONNREFUSED) { // the node may restart while a proxy hangs

@@ -117,7 +117,8 @@ func readAnswer(conn io.Reader) error {
 		if _, err := io.ReadFull(conn, next[:]); err != nil {
 			return err
 		}
-		if head = append(head, next[0]); head[0] != 'H' || len(head) > maxAnswerBytes {
+		head = append(head, next[0])
+		if head[0] != 'H' || len(head) > maxAnswerBytes {
 			return errNotHTTP
 		}
 	}

@@ -55,7 +55,8 @@ func (p *OutputPipe) Rest() *os.File {
 
 // Close closes both ends. Call it once.
 func (p *OutputPipe) Close() {
-	if _ = p.W.Close(); p.rest != nil {
+	_ = p.W.Close()
+	if p.rest != nil {
 		_ = p.rest.Close()
 	} else {
 		_ = unix.Close(p.fd)
@@ -84,7 +85,8 @@ func ReadBriefly(limit time.Duration, pipes ...*OutputPipe) (ended bool) {
 			case events&unix.POLLIN != 0:
 				p.Early = slices.Grow(p.Early, 1024)
 				n, _ := unix.Read(p.fd, p.Early[len(p.Early):cap(p.Early)])
-				if p.Early = p.Early[:len(p.Early)+max(n, 0)]; n <= 0 || len(p.Early) >= 64<<10 {
+				p.Early = p.Early[:len(p.Early)+max(n, 0)]
+				if n <= 0 || len(p.Early) >= 64<<10 {
 					return false
 				}
 			case events == unix.POLLHUP:

@@ -52,7 +52,8 @@ type Log struct {
 
 // changed makes sure that the Reporter lists the log. It is called with l.mu held.
 func (l *Log) changed() {
-	if l.changes++; l.waitsSince.IsZero() {
+	l.changes++
+	if l.waitsSince.IsZero() {
 		l.waitsSince = time.Now()
 		l.r.add(l)
 	}
@@ -75,7 +76,8 @@ func (l *Log) print(stdout bool, p []byte) {
 		return
 	}
 	l.stream(stdout).bars.Write(p, func(final []byte) { l.write(stdout, final) })
-	if l.redrawn = l.holdsBars(); l.redrawn && l.barTimer == nil {
+	l.redrawn = l.holdsBars()
+	if l.redrawn && l.barTimer == nil {
 		// Each state of a progress bar that is sent stays in the log. So the pause before the next state doubles with each KiB
 		// that such states have taken, and even a week of redrawing fills only half a log.
 		l.barTimer = time.AfterFunc(interval<<min(l.barBytes>>10, 20), func() {
@@ -112,7 +114,8 @@ func (l *Log) Explain(cause string) {
 	}
 	l.showBars()
 	line := "raftboard: " + l.key + ": " + cause + "\n"
-	if l.cause = cause; l.shares != nil {
+	l.cause = cause
+	if l.shares != nil {
 		line = "raftboard: the output of this batch is in the log of " + l.shares.key + "\n" + line
 	} else if l.stdout.midLine || l.stderr.midLine {
 		line = "\n" + line
@@ -125,7 +128,8 @@ func (l *Log) Explain(cause string) {
 func (l *Log) Keep(cause string, logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.pendingCause = cause; !logged {
+	l.pendingCause = cause
+	if !logged {
 		l.settleCause(true)
 	}
 	l.detailsChanged()
@@ -188,7 +192,8 @@ func (l *Log) Share(other *Log) {
 	if l.printed() {
 		return
 	}
-	if l.cause = cause; l.shares != other {
+	l.cause = cause
+	if l.shares != other {
 		l.shares = other
 		l.detailsChanged()
 	}
@@ -208,7 +213,8 @@ func (l *Log) Copy(other *Log) {
 	if l.printed() {
 		return
 	}
-	if l.output, l.printedAt, l.shares = out, at, nil; l.progress == nil {
+	l.output, l.printedAt, l.shares = out, at, nil
+	if l.progress == nil {
 		l.progress = progress
 	}
 	l.detailsChanged()
@@ -302,10 +308,12 @@ func (l *Log) returned(p parcel, done bool) {
 		s := l.stream(piece.Stdout)
 		s.sent = max(s.sent, logtail.End(piece))
 	}
-	if l.lastSent = l.lastSent || p.report.GetLast(); !p.partial {
+	l.lastSent = l.lastSent || p.report.GetLast()
+	if !p.partial {
 		l.delivered = max(l.delivered, p.changes)
 	}
-	if l.waitsSince = time.Now(); l.delivered == l.changes {
+	l.waitsSince = time.Now()
+	if l.delivered == l.changes {
 		l.waitsSince = time.Time{}
 		l.r.remove(l)
 	}
@@ -319,7 +327,8 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 	defer l.mu.Unlock()
 	l.end()
 	// Masking is skipped only if there is nothing to send: all output is on stdout, and this command stores it as the result.
-	if l.endingCommands++; !completes || !l.fromStdout || l.stderr.written > 0 {
+	l.endingCommands++
+	if !completes || !l.fromStdout || l.stderr.written > 0 {
 		l.mask(list, false)
 	}
 	p := l.pack(room, completes, l.changes)

@@ -71,7 +71,8 @@ func (r *Reporter) Waiting(owner any) []*Log {
 func (r *Reporter) add(l *Log) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.waiting[l] = true; !r.running {
+	r.waiting[l] = true
+	if !r.running {
 		r.running = true
 		r.link.Start(r.run)
 	}
@@ -197,7 +198,8 @@ func (r *Reporter) send(ctx context.Context, report *boardpb.Report, bytes int) 
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.offAt = (time.Time{}); res.GetField() == boardpb.FieldLogsOff {
+	r.offAt = (time.Time{})
+	if res.GetField() == boardpb.FieldLogsOff {
 		r.offAt = time.Now()
 	}
 	return res, err
@@ -253,7 +255,8 @@ func shed(due []candidate) []candidate {
 		}
 		l := c.log
 		l.mu.Lock()
-		if count, bytes = count+1, bytes+sizeOf(l.tail); count > maxEnded && len(l.counts) == 0 {
+		count, bytes = count+1, bytes+sizeOf(l.tail)
+		if count > maxEnded && len(l.counts) == 0 {
 			l.returned(parcel{changes: l.changes}, true)
 			due[i].log = nil
 		} else if bytes > maxEndedBytes {

@@ -90,7 +90,8 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 		emit(text)
 		return
 	}
-	if f.rows[f.row] = append(f.rows[f.row], text...); len(f.rows[f.row]) > maxRowBytes {
+	f.rows[f.row] = append(f.rows[f.row], text...)
+	if len(f.rows[f.row]) > maxRowBytes {
 		emit(f.Flush())
 	}
 }
@@ -102,7 +103,8 @@ func (f *Filter) obey(code []byte, emit func([]byte)) {
 	for _, digit := range bytes.Trim(code, "\x1b[ABEF") {
 		n = min(10*n+int(digit-'0'), maxRows)
 	}
-	switch n = max(n, 1); code[len(code)-1] {
+	n = max(n, 1)
+	switch code[len(code)-1] {
 	case '\n':
 		f.newline(emit)
 	// These codes move the cursor back within the row, or to a saved position.
@@ -140,7 +142,8 @@ func (f *Filter) up(n int) {
 func (f *Filter) newline(emit func([]byte)) {
 	f.lines++
 	// If the cursor is above the last row, it moves down to a row that the next text replaces.
-	switch f.back = f.row < len(f.rows)-1; {
+	f.back = f.row < len(f.rows)-1
+	switch {
 	case f.rows == nil: // a carriage return came before it
 		emit(windowsNewline)
 	case f.back:

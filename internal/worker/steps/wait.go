@@ -92,7 +92,8 @@ func checkTree(name string) error {
 
 func hasFiles(dir string) (found bool) {
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing directory has none
-		if found = err == nil && !entry.IsDir(); found {
+		found = err == nil && !entry.IsDir()
+		if found {
 			return fs.SkipAll
 		}
 		return nil

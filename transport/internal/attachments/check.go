@@ -82,7 +82,8 @@ func (s *Service) prepareCheck(ctx context.Context, actor *boardpb.Actor, reques
 		return nil, nil, err
 	}
 	refused := board.Admit(view.Cluster(), actor, board.Reach{Board: state.ClusterBoard, Whole: true})
-	if boards = view.BoardNames(); refused == nil && request.Board != "" {
+	boards = view.BoardNames()
+	if refused == nil && request.Board != "" {
 		_, refused = query.BoardOf(view, request.Board, "")
 		boards = slices.DeleteFunc(slices.Clone(boards), func(name string) bool { return name != request.Board })
 	}

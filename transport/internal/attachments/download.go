@@ -79,7 +79,8 @@ func (s *Service) lookUp(ctx context.Context, actor *boardpb.Actor, request *wir
 }
 
 func (s *Service) noteLost(boardName, ref string, file *boardpb.Attachment, err error) (problem string) {
-	if problem = "damaged"; errors.Is(err, blob.ErrMissing) {
+	problem = "damaged"
+	if errors.Is(err, blob.ErrMissing) {
 		problem = "missing"
 	}
 	s.lost.Add(1)

@@ -96,7 +96,8 @@ func (c *cachedTest) start() <-chan struct{} {
 func (c *cachedTest) set(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err, c.passed = err, time.Now(); err != nil {
+	c.err, c.passed = err, time.Now()
+	if err != nil {
 		c.passed = time.Time{}
 	}
 }

@@ -167,7 +167,8 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 	default:
 		// The store has failed, so have it tested again (s.own). That test must write, because the store may refuse only writes.
 		s.RenewProof(0)
-		if s.own.expire(); errors.Is(err, blob.ErrSilent) {
+		s.own.expire()
+		if errors.Is(err, blob.ErrSilent) {
 			s.own.set(err) // later transfers then wait briefly for that test, instead of hanging too
 		}
 		return s.storeRefusal(err)

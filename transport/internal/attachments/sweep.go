@@ -146,7 +146,8 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 		})
 		sweep := &boardpb.AttachmentSweep{}
 		for i, u := range batch {
-			if failed = cmp.Or(failed, errs[i]); errs[i] == nil {
+			failed = cmp.Or(failed, errs[i])
+			if errs[i] == nil {
 				sweep.Deleted = append(sweep.Deleted, u.Id)
 			}
 		}
@@ -171,7 +172,8 @@ func (s *Service) copyLoop(ctx context.Context) {
 			if err != nil {
 				return 0, err
 			}
-			if lookedAt, again = now, (time.Time{}); missing > 0 {
+			lookedAt, again = now, (time.Time{})
+			if missing > 0 {
 				s.Logger.Error("the store lacks files of restored boards", "files", missing, "hint", "`raftboard attachments check` names them")
 				again = time.Now().Add(missingPause)
 			}

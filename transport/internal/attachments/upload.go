@@ -298,7 +298,8 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	}
 	// The answer has another ticket than the proposed one if the cluster had the content already. This upload may then be
 	// surplus.
-	if file.Ticket = r.Attachments[0].Ticket; file.Ticket != end.Ticket {
+	file.Ticket = r.Attachments[0].Ticket
+	if file.Ticket != end.Ticket {
 		u.removeIfDiscarded(ctx)
 	}
 	if u.checkpoint != "" {

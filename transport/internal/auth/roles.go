@@ -50,7 +50,8 @@ func withRoles(a *boardpb.Actor, stated []string) (*boardpb.Actor, *boardpb.Resu
 	var has []string
 	var kept []boardpb.Role
 	for _, r := range a.Roles {
-		if has = append(has, roleWord(r)); slices.Contains(stated, roleWord(r)) {
+		has = append(has, roleWord(r))
+		if slices.Contains(stated, roleWord(r)) {
 			kept = append(kept, r)
 		}
 	}

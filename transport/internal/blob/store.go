@@ -217,7 +217,8 @@ func (r *Reader) Fill(ctx context.Context, into []byte) error {
 	return r.store.do(ctx, func(context.Context) error {
 		for rest := into; len(rest) > 0; {
 			n, err := r.body.Read(rest)
-			switch rest = rest[n:]; {
+			rest = rest[n:]
+			switch {
 			case len(rest) == 0 || err == nil:
 			case errors.Is(err, io.EOF):
 				return ErrShort

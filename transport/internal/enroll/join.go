@@ -65,7 +65,8 @@ func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via stri
 		progress.Do(func() { logger.Info("waiting for the cluster of the join string", "why", err.Error()) })
 		// The node that was just asked may be cut off from the others, so leave it out of the next round, unless it is the only
 		// one.
-		if in.Endpoints = slices.DeleteFunc(slices.Clone(all), func(addr string) bool { return addr == asked }); len(in.Endpoints) == 0 {
+		in.Endpoints = slices.DeleteFunc(slices.Clone(all), func(addr string) bool { return addr == asked })
+		if len(in.Endpoints) == 0 {
 			in.Endpoints = all
 		}
 		if err := concurrent.Sleep(ctx, pauseBetween); err != nil {

@@ -192,7 +192,8 @@ func (calls *asyncCalls) expire() {
 			next = a.deadline
 		}
 	}
-	if calls.due = next; !next.IsZero() {
+	calls.due = next
+	if !next.IsZero() {
 		calls.expiry.Reset(next.Sub(now))
 	}
 }

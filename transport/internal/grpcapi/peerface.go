@@ -143,7 +143,8 @@ func (p *forwardReceiver) flush() error {
 	for ready := p.ready; len(ready) > 0; {
 		n, size := 1, proto.Size(ready[0])
 		for p.packs && n < len(ready) && n < limits.MaxPacked {
-			if size += proto.Size(ready[n]) + limits.PackedExtra; size > limits.MaxPackedBytes {
+			size += proto.Size(ready[n]) + limits.PackedExtra
+			if size > limits.MaxPackedBytes {
 				break
 			}
 			n++

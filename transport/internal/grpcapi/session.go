@@ -250,7 +250,8 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 		} else if id != nil {
 			leader, by = l, id
 		}
-		if sizes[n] = proto.Size(ready[n]); size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
+		sizes[n] = proto.Size(ready[n])
+		if size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
 			if repeats { // this answer begins the next message, so it needs them back
 				*l, *id = *leader, *by
 			}

@@ -89,7 +89,8 @@ func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 	for i := first; i+more <= len(works); i++ {
 		lost[i] = true
 		ok := survives(works, lost, i+1, more-1, majority)
-		if lost[i] = false; !ok {
+		lost[i] = false
+		if !ok {
 			return false
 		}
 	}

@@ -23,7 +23,8 @@ func (s *Monitor) askMembers(ctx context.Context, own node.Status) (states []*wi
 	if own.Suffrage != "none" {
 		states = s.AskStates(ctx, slices.Concat(own.Voters, own.Nonvoters))
 		for _, state := range states { // use this node's view of who votes, instead of what each node says
-			if state.Suffrage = "voter"; slices.Contains(own.Nonvoters, state.Id) {
+			state.Suffrage = "voter"
+			if slices.Contains(own.Nonvoters, state.Id) {
 				state.Suffrage = "nonvoter"
 			}
 		}

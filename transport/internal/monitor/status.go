@@ -107,7 +107,8 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 	}
 	answer.UnappliedEntries = n.Unapplied()
 	view := n.View()
-	if answer.Cluster = query.ShownCluster(view, actor); answer.UnappliedEntries == 0 {
+	answer.Cluster = query.ShownCluster(view, actor)
+	if answer.UnappliedEntries == 0 {
 		answer.Boards, answer.Memory, answer.Disk = query.BoardRows(view, actor), query.MemoryBudget(view), query.DiskBudget(view)
 	} else {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("the boards are not shown, because node %s has yet to replay its log up to entry %d; "+
@@ -158,7 +159,8 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 		}
 	}
 	lacksMajority := voters > 0 && reachable <= voters/2
-	if answer.NoMajority = lacksMajority && !local && !isReceivingLog; answer.NoMajority {
+	answer.NoMajority = lacksMajority && !local && !isReceivingLog
+	if answer.NoMajority {
 		answer.Warnings = append(answer.Warnings,
 			"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
 	}

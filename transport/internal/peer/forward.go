@@ -317,7 +317,8 @@ func (s *forwardStream) gather(o outgoing) (request *wirepb.ForwardRequest) {
 	size := 0
 	for n := 1; ; n++ {
 		if o.call == nil || o.call.state.CompareAndSwap(callQueued, callSent) {
-			if size += proto.Size(o.request); request == nil {
+			size += proto.Size(o.request)
+			if request == nil {
 				request = o.request
 			} else {
 				request.More = append(request.More, o.request)

@@ -93,7 +93,8 @@ func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, er
 	silent := make(chan bool, 1)
 	go func() { // it ends with that context
 		is := n.AwaitSilence(either)
-		if silent <- is; is {
+		silent <- is
+		if is {
 			found()
 		}
 	}()

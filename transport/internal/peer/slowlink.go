@@ -62,7 +62,8 @@ func (c *patientConn) Write(b []byte) (written int, err error) {
 		if later := time.Now().Add(c.patience); err == nil && later.After(c.deadline) {
 			err = c.SetDeadline(later)
 		}
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, err
 		}
 	}

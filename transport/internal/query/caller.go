@@ -25,7 +25,8 @@ func callerOf(b *state.Board, name string, job *boardpb.AttemptRef) caller {
 	if l := b.Lease(job.Key); l.GetGeneration() == job.Generation {
 		// The item has the job's loop while it is held. After the attempt has ended, the loop is found in the list of earlier
 		// attempts.
-		if c.item, c.loop = l, l.Loop; l.State != boardpb.LeaseState_LEASE_STATE_HELD && len(l.Previous) > 0 {
+		c.item, c.loop = l, l.Loop
+		if l.State != boardpb.LeaseState_LEASE_STATE_HELD && len(l.Previous) > 0 {
 			c.loop = l.Previous[0].Loop
 		}
 	}

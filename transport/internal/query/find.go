@@ -89,8 +89,10 @@ func newScan(ctx context.Context, text string) *scan {
 
 // spend counts the work on one record, and tells whether the search may go on.
 func (s *scan) spend(bytes int) bool {
-	if s.spent += bytesPerRecord + bytes; s.spent >= bytesPerTurn {
-		if runtime.Gosched(); s.eachTurn != nil {
+	s.spent += bytesPerRecord + bytes
+	if s.spent >= bytesPerTurn {
+		runtime.Gosched()
+		if s.eachTurn != nil {
 			s.eachTurn(s.spent)
 		}
 		s.spent, s.stopped = 0, s.stopped || s.ctx.Err() != nil
@@ -189,7 +191,8 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
 	if s.index != nil {
 		// If the index turns out to be damaged, the scan below answers instead.
-		if best, fetch = s.pageByIndex(all, offset, limit); s.index.damage == nil {
+		best, fetch = s.pageByIndex(all, offset, limit)
+		if s.index.damage == nil {
 			return best, fetch
 		}
 	}

@@ -162,7 +162,8 @@ func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *
 		defer held.release()
 		ctx = context.WithValue(ctx, heldIndexKey{}, held)
 	}
-	if read(ctx, view); held.damage != nil {
+	read(ctx, view)
+	if held.damage != nil {
 		way = scanFailed
 		c.fail(s, afterFailure, held.damage.Error())
 	}
@@ -226,7 +227,8 @@ func (c *Indexes) hold(ctx context.Context, s *indexSlot, newest func() *state.V
 		waiting, proceed := context.WithCancel(ctx)
 		go c.update(s, b, newest, proceed)
 		// Wait until the update has ended or has turned out to be long. If it has ended, the index can serve this search.
-		if <-waiting.Done(); s.updating.Load() == nil && s.holdAt(b) {
+		<-waiting.Done()
+		if s.updating.Load() == nil && s.holdAt(b) {
 			return view, byIndex, nil
 		}
 	}
@@ -261,13 +263,15 @@ func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View
 	// left is how many more bytes the update may read before it counts as long. A long update takes turns with other long ones.
 	left := min(max(c.sizes.shortUpdate, int(b.Head().LiveBytes/narrowShare)), 4*c.sizes.shortUpdate)
 	pace := func(spent int) {
-		if left -= spent; left < 0 {
+		left -= spent
+		if left < 0 {
 			proceed()
 			turn.takeIn(s.ctx, c.building)
 		}
 	}
 	for b != nil && s.ctx.Err() == nil {
-		if c.round(s, b, newest, pace); s.index.shows(b) {
+		c.round(s, b, newest, pace)
+		if s.index.shows(b) {
 			return
 		}
 		turn.release()

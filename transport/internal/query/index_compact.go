@@ -17,7 +17,8 @@ func (u *update) compact() {
 		return
 	}
 	ids := renumber(len(u.documents), func(id int) bool { return u.documents[id].flags&docRemoved == 0 })
-	if u.check(u.writer.Renumber(ids)); u.err != nil {
+	u.check(u.writer.Renumber(ids))
+	if u.err != nil {
 		return
 	}
 	u.documents = rank.Remaining(u.documents, ids)
@@ -65,7 +66,8 @@ func (x *index) compactSources(ids []uint32) (numbers []uint32) {
 func renumber(count int, stays func(int) bool) []uint32 {
 	numbers, next := make([]uint32, count), uint32(0)
 	for n := range numbers {
-		if numbers[n] = rank.Removed; stays(n) {
+		numbers[n] = rank.Removed
+		if stays(n) {
 			numbers[n] = next
 			next++
 		}

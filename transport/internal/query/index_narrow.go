@@ -56,8 +56,10 @@ func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirep
 		}
 		prefix := pattern.Prefix()
 		b.Keys(prefix, func(key string, k *state.Key) bool {
-			if left -= bytesPerKey; pattern.Match(key) && reader.Scope().Reaches(key) {
-				if keys++; keys%16 == 1 {
+			left -= bytesPerKey
+			if pattern.Match(key) && reader.Scope().Reaches(key) {
+				keys++
+				if keys%16 == 1 {
 					size = k.History().ReadHeader(k.History().Len()-1, &header)
 					size += int(state.EntryBytes(&header))
 				}

@@ -97,7 +97,8 @@ func (u *update) refresh(name string, onlyVersions bool) {
 	for _, id := range was.documents {
 		if flags := u.documents[id].flags; flags&docRemoved != 0 {
 			// The input of a triggered item has a second document at id+1, which is removed with it.
-			if u.removed.add(u.words.Length(id)); flags&docTriggered != 0 {
+			u.removed.add(u.words.Length(id))
+			if flags&docTriggered != 0 {
 				u.setFlags(id+1, docRemoved)
 				u.removed.add(u.words.Length(id + 1))
 			}
@@ -157,7 +158,8 @@ func (u *update) addOther(n uint32, was []uint32) []uint32 {
 	if !known {
 		id = u.add(d, r)
 	}
-	if u.judge(id, r, searched); r.message != nil {
+	u.judge(id, r, searched)
+	if r.message != nil {
 		state.EachSuperseded(u.all.b.Message(r.message.Sequence), func(earlier uint64) {
 			if other, known := u.names.Find(messageName(earlier)); known {
 				u.judgeAgain(u.sources[other].documents)
@@ -196,7 +198,8 @@ func (u *update) setFlags(id uint32, flags uint16) {
 	if d.isArchived() {
 		u.archived--
 	}
-	if d.flags = flags; d.isArchived() {
+	d.flags = flags
+	if d.isArchived() {
 		u.archived++
 	}
 	u.everything.Set(&u.words, id, d.part(true, false))

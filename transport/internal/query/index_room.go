@@ -102,7 +102,8 @@ func (c *Indexes) account(s *indexSlot, u *update, view *state.View) {
 	}
 	memory, disk := u.size()
 	memory += s.name.bytes() + u.writer.Bytes() + u.journalBytes(view.Board(s.name.board))
-	if s.liveBytes = u.all.b.Head().LiveBytes; memory > s.bytes && !c.makeRoom(view, memory-s.bytes) {
+	s.liveBytes = u.all.b.Head().LiveBytes
+	if memory > s.bytes && !c.makeRoom(view, memory-s.bytes) {
 		c.giveUp(s, shortage{way: scanMemory, until: time.Now().Add(indexIdle), memory: memory}, "it does not fit into its share of the memory")
 		return
 	}

@@ -150,7 +150,8 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 			return cmp.Or(cmp.Compare(x.documents[b].rev, x.documents[a].rev), x.walkOrder(b, a))
 		}
 		var hits []rank.Hit
-		if hits, x.damage = s.Search(&x.words, selected, most, newestFirst); x.damage != nil {
+		hits, x.damage = s.Search(&x.words, selected, most, newestFirst)
+		if x.damage != nil {
 			return s.rankEntries(entries, most)
 		}
 		for _, hit := range hits {

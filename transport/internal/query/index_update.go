@@ -48,7 +48,8 @@ func (u *update) run(storage rank.Storage) {
 	} else {
 		u.catchUp()
 	}
-	if u.compact(); !u.scan.stopped {
+	u.compact()
+	if !u.scan.stopped {
 		u.check(u.writer.Flush())
 	}
 }

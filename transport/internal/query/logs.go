@@ -99,16 +99,19 @@ func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogP
 	if skipped := len(stored.Data) - len(data); skipped > 0 {
 		r.midLine = stored.Data[skipped-1] != '\n'
 	}
-	if data, r.pending = slices.Concat(r.pending, data), nil; more && !raw {
+	data, r.pending = slices.Concat(r.pending, data), nil
+	if more && !raw {
 		settled := logtail.Settled(data)
 		data, r.pending = data[:settled], data[settled:]
 	}
-	if r.next += uint64(len(data)); raw || len(data) == 0 {
+	r.next += uint64(len(data))
+	if raw || len(data) == 0 {
 		piece.Data = data
 		return piece
 	}
 	// Output such as a progress bar overwrites its line. The client cannot take back what it has shown, so it gets a new line.
-	if piece.Text = logtail.Clean(data); r.midLine && logtail.Overwrites(data) {
+	piece.Text = logtail.Clean(data)
+	if r.midLine && logtail.Overwrites(data) {
 		piece.Text = "\n" + piece.Text
 	}
 	r.midLine = data[len(data)-1] != '\n'

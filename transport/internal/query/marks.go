@@ -53,7 +53,8 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 		if state.MarkUnknown(m) { // a mark of unknown validity must not crowd out one of a value that is known to be wrong
 			list = &unknown
 		}
-		if count++; len(*list) < inputMarksNamed {
+		count++
+		if len(*list) < inputMarksNamed {
 			*list = append(*list, m)
 		}
 	})
@@ -121,7 +122,8 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 	if k := b.Key(l.Key); k.Live() {
 		newest := k.NewestHeader()
 		// The input is always checked. The key's newest version is checked too, unless the current attempt wrote it.
-		if own = append(own, versionRef(l.Key, cmp.Or(l.PostedVersion, newest.Version))); newest.Generation != l.Generation {
+		own = append(own, versionRef(l.Key, cmp.Or(l.PostedVersion, newest.Version)))
+		if newest.Generation != l.Generation {
 			own = append(own, refOf(newest))
 		}
 	}

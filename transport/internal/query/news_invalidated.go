@@ -82,7 +82,8 @@ func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]strin
 func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 	left := recentEvents
 	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
-		if enough, left = e.Rev <= rev, left-1; !enough && n.caller.wrote(e) {
+		enough, left = e.Rev <= rev, left-1
+		if !enough && n.caller.wrote(e) {
 			refs = append(refs, state.EntryRef(&boardpb.Entry{Key: e.Key, Version: e.Version}))
 		}
 		return !enough && left > 0 && e.Kind != boardpb.Kind_KIND_INVALIDATE

@@ -68,7 +68,8 @@ func (s *records) walk(from string, each func(record) bool) {
 			return more && strings.HasPrefix(key, prefix)
 		})
 	}
-	if s.archived = 0; more && s.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
+	s.archived = 0
+	if more && s.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
 		s.b.Messages(func(p *boardpb.Posted) bool {
 			if p.Archived != nil {
 				s.archived++
@@ -115,7 +116,8 @@ func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Ent
 	}
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
 	older := versions.Len() - k.Items(space).Len()
-	if more = true; from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
+	more = true
+	if from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
 		spared := s.b.SparedVersions(key, k.NewestVersion())
 		for i := 0; more && i < spared.Len(); i++ {
 			more = visit(spared, i, false)

@@ -28,7 +28,8 @@ func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse
 		if !q.WithoutValues {
 			row.Step.Value = v.Value
 		}
-		if size += len(v.Name) + len(row.Step.Value); len(out.Steps) == limit || len(out.Steps) > 0 && size > stepBytesPerPage {
+		size += len(v.Name) + len(row.Step.Value)
+		if len(out.Steps) == limit || len(out.Steps) > 0 && size > stepBytesPerPage {
 			out.Next = out.Steps[len(out.Steps)-1].Step.Name
 			return false
 		}

@@ -29,7 +29,8 @@ func (b *batch) add(word []byte) {
 	if isNew {
 		b.tallies = append(b.tallies, tally{})
 	}
-	if b.tallies[n].count++; b.tallies[n].count == 1 {
+	b.tallies[n].count++
+	if b.tallies[n].count == 1 {
 		b.current = append(b.current, n)
 	}
 }

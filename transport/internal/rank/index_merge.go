@@ -98,12 +98,14 @@ func (w *Writer) merge(from, to int, ids []uint32) error {
 		in := &mergeInput{segmentReader{of: s, to: len(s.pages)}, make([]uint32, s.documents)}
 		keptBefore := kept
 		for i := range in.ids {
-			if in.ids[i] = Removed; ids == nil || ids[seen+i] != Removed {
+			in.ids[i] = Removed
+			if ids == nil || ids[seen+i] != Removed {
 				in.ids[i] = uint32(kept)
 				kept++
 			}
 		}
-		if seen += s.documents; kept > keptBefore {
+		seen += s.documents
+		if kept > keptBefore {
 			inputs, size = append(inputs, in), size+s.size
 		}
 	}
@@ -143,7 +145,8 @@ func (w *Writer) mergeEntries(inputs []*mergeInput, out *segmentWriter) {
 		for i := 0; i < len(inputs); i++ {
 			if in := inputs[i]; in.compare(&e) == 0 {
 				e.postings, last = in.appendPostings(e.postings, last)
-				if unpaced += len(in.word) + len(in.postings); hasEnded(in) {
+				unpaced += len(in.word) + len(in.postings)
+				if hasEnded(in) {
 					inputs = slices.Delete(inputs, i, i+1)
 					i--
 				}

@@ -163,7 +163,8 @@ type note struct {
 func (s *scoreSheet) count(l list) {
 	var id uint32
 	for gap, count := range postingsIn(l.postings) {
-		if id += gap; s.parts[id] == 0 {
+		id += gap
+		if s.parts[id] == 0 {
 			continue
 		}
 		if s.places[id] == 0 {

@@ -97,7 +97,8 @@ func varintAt(data []byte, at int) (n uint32, next int) {
 	for shift := 0; ; shift += 7 {
 		b := data[at]
 		at++
-		if n |= uint32(b&0x7f) << (shift & 31); b < 0x80 {
+		n |= uint32(b&0x7f) << (shift & 31)
+		if b < 0x80 {
 			return n, at
 		}
 	}
@@ -160,7 +161,8 @@ func (w *segmentWriter) write() {
 // finish writes the rest of the segment, and returns it. After an error it closes the file instead.
 func (w *segmentWriter) finish() (*segment, error) {
 	w.endPage()
-	if w.write(); w.err != nil {
+	w.write()
+	if w.err != nil {
 		w.close()
 		return nil, w.err
 	}
@@ -196,7 +198,8 @@ func (r *segmentReader) next() bool {
 		if r.from == r.to || r.err != nil {
 			return false
 		}
-		if r.unread, r.err = r.readPages(); r.err != nil {
+		r.unread, r.err = r.readPages()
+		if r.err != nil {
 			return false
 		}
 	}

@@ -44,7 +44,8 @@ func (t *Names) Add(name []byte) (n uint32, isNew bool) {
 		t.grow()
 	}
 	slot := t.slotOf(name)
-	if isNew = *slot == 0; isNew {
+	isNew = *slot == 0
+	if isNew {
 		t.text.Write(name)
 		t.ends = append(t.ends, t.text.Len())
 		*slot = uint32(t.Len())

@@ -115,7 +115,8 @@ func (q *query) termOf(word []byte) int {
 	if bytes.Equal(recent.word, word) {
 		return recent.term
 	}
-	if q.misses++; q.misses == firstRecent {
+	q.misses++
+	if q.misses == firstRecent {
 		q.recent = make([]recentWord, 1<<recentBits)
 	}
 	term := -1

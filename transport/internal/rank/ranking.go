@@ -48,7 +48,8 @@ func New(text string) *Ranking {
 	r := &Ranking{query: q, counts: make([]uint32, 2*len(q.terms)), documentsOf: make([]int, 2*len(q.terms))}
 	r.splitter = splitter{wanted: q.sieve, each: func(word []byte, _ int) {
 		if term := q.termOf(word); term >= 0 {
-			if r.counts[term]++; r.counts[term] == 1 {
+			r.counts[term]++
+			if r.counts[term] == 1 {
 				r.found = append(r.found, term)
 			}
 		}
@@ -144,7 +145,8 @@ func (l *topHits) add(hit Hit) {
 	if l.bar != nil && l.compare(hit, *l.bar) > 0 {
 		return
 	}
-	if l.hits = append(l.hits, hit); len(l.hits) == 2*l.n {
+	l.hits = append(l.hits, hit)
+	if len(l.hits) == 2*l.n {
 		l.hits = l.sorted()
 		l.bar = &l.hits[l.n-1]
 	}

@@ -53,11 +53,13 @@ func (r *Ranking) densest(text []byte, span int) (first, last int) {
 		if term < 0 {
 			return
 		}
-		if counts[term]++; counts[term] == 1 {
+		counts[term]++
+		if counts[term] == 1 {
 			score += weights[term]
 		}
 		for window = append(window, match{at, term}); at-window[0].at > span; window = window[1:] {
-			if counts[window[0].term]--; counts[window[0].term] == 0 {
+			counts[window[0].term]--
+			if counts[window[0].term] == 0 {
 				score -= weights[window[0].term]
 			}
 		}

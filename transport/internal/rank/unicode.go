@@ -58,7 +58,8 @@ func (s *splitter) splitUnicode(run []byte, start int) {
 			}
 			s.letters = append(s.letters, r)
 		default:
-			if s.endIdentifier(wordAt); unicode.Is(unicode.So, r) && r != utf8.RuneError { // an emoji is a word
+			s.endIdentifier(wordAt)
+			if unicode.Is(unicode.So, r) && r != utf8.RuneError { // an emoji is a word
 				s.length++
 				s.emit(run[i:end], at)
 			}
@@ -71,7 +72,8 @@ func (s *splitter) splitUnicode(run []byte, start int) {
 // character emits the words that end with run[from:to], a character of a script without spaces: the pair with the character
 // before it, and the character alone. A query uses a single character only if it has no neighbour.
 func (s *splitter) character(run []byte, previous, from, to, at int) {
-	if s.length++; previous >= 0 {
+	s.length++
+	if previous >= 0 {
 		s.emit(run[previous:to], at)
 	}
 	if s.isQuery {

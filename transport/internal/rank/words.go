@@ -75,7 +75,8 @@ func (s *splitter) split(text []byte) {
 		for look := s.wanted.sift(w, starts) | special&inWord&^starts; look != 0; {
 			start := bits.Len64(starts&(look^(look-1))) - 1
 			word := inWord &^ (inWord + 1<<start) // the carry runs through the word's bits
-			if look &^= word; special&word == 0 {
+			look &^= word
+			if special&word == 0 {
 				s.each(text[at+start:at+bits.Len64(word)], at+start)
 			} else {
 				s.length-- // the word was counted above, and splitRun counts its parts instead
@@ -130,7 +131,8 @@ func (s *splitter) endIdentifier(at int) {
 			from, parts = len(s.folded), parts+1
 		}
 	}
-	if s.length += parts; parts > 1 {
+	s.length += parts
+	if parts > 1 {
 		s.emit(s.folded, at)
 	}
 	s.letters = s.letters[:0]

@@ -144,7 +144,8 @@ func (x *exporter) put(m *wirepb.ExportResponse) error {
 		return errCut
 	default:
 	}
-	if x.stopped = x.checkCredential(); x.stopped != nil {
+	x.stopped = x.checkCredential()
+	if x.stopped != nil {
 		return errCut
 	}
 	if err := x.pace.next(); err != nil {

@@ -110,7 +110,8 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	f, text, edits := files.Preview(b, c)
 	if edits {
 		e.Texts = append(e.Texts, Text{"file", text})
-		if h.Edits, h.FileRev = true, f.GetRev(); b != nil {
+		h.Edits, h.FileRev = true, f.GetRev()
+		if b != nil {
 			h.Incarnation = b.Incarnation()
 		}
 	}

@@ -65,7 +65,8 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
 	if request.GetBoards() != nil {
-		if answer.Failure = board.Holds(view.Cluster(), actor); answer.Failure == nil {
+		answer.Failure = board.Holds(view.Cluster(), actor)
+		if answer.Failure == nil {
 			answer.Answer = &wirepb.ReadResponse_Boards{Boards: query.BoardsAnswer(view, actor)}
 		}
 		return s.fitRead(answer)

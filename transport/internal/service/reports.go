@@ -92,7 +92,8 @@ func (s *Service) judgeReports(ctx context.Context, c *boardpb.Command, b *state
 	if err == nil {
 		why, err = s.Hooks.BeforeWrite(ctx, e)
 	}
-	switch err = cmp.Or(err, ctx.Err()); {
+	err = cmp.Or(err, ctx.Err())
+	switch {
 	case err != nil:
 		s.logger.Warn("a hook failed, so the output of jobs is left out", "board", c.Board, "by", c.Actor.Principal, "error", err)
 	case why == "":
@@ -125,7 +126,8 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 	}
 	add("stdout", withOverlap(logtail.Stream(stored, true), logtail.Stream(a.Output, true)))
 	add("stderr", withOverlap(logtail.Stream(stored, false), logtail.Stream(a.Output, false)))
-	if add("progress", []byte(a.GetProgress())); len(texts) == 0 {
+	add("progress", []byte(a.GetProgress()))
+	if len(texts) == 0 {
 		return nil
 	}
 	return append(texts, Text{at + "key", a.Key})

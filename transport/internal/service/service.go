@@ -127,7 +127,8 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 			return refused, nil
 		}
 	}
-	if c = s.screenReports(ctx, c); hooked {
+	c = s.screenReports(ctx, c)
+	if hooked {
 		return s.proposeHooked(ctx, c)
 	}
 	if s.AnyKey != nil {

@@ -48,7 +48,8 @@ func (h *heldCalls) release(of claimOf, call *heldCall) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	rest := slices.DeleteFunc(h.calls[of], func(other *heldCall) bool { return other == call })
-	if h.calls[of] = rest; len(rest) == 0 {
+	h.calls[of] = rest
+	if len(rest) == 0 {
 		delete(h.calls, of)
 	}
 }

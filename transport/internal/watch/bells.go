@@ -77,11 +77,13 @@ func (b *bells) enter(board string, v *state.View) *bell {
 func (b *bells) leave(board string, from *bell) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if from.watchers--; from.watchers > 0 {
+	from.watchers--
+	if from.watchers > 0 {
 		return
 	}
 	w := b.boards[board]
-	if w.bells = slices.DeleteFunc(w.bells, func(one *bell) bool { return one == from }); len(w.bells) == 0 {
+	w.bells = slices.DeleteFunc(w.bells, func(one *bell) bool { return one == from })
+	if len(w.bells) == 0 {
 		delete(b.boards, board)
 	}
 }

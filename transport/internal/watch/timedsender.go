@@ -36,7 +36,8 @@ func (o *timedSender) put(ctx context.Context, m *Sending) error {
 		return ctx.Err()
 	}
 	previous := o.previousBytes
-	if o.previousBytes = m.bytes.Len(); m.bytes == nil {
+	o.previousBytes = m.bytes.Len()
+	if m.bytes == nil {
 		o.previousBytes = proto.Size(m.WatchResponse)
 	}
 	// A gRPC stream blocks until the previous message has left, and an HTTP stream until this one has. The time covers the

@@ -113,7 +113,8 @@ func (s *Hub) tooSlow(hint string) *boardpb.Result {
 // runAndReport calls run, and returns why the watch ended. It also sends that reason to the reader, unless the reader was too
 // slow. It needs a goroutine of its own, because the handler must stay free to end a stream on which a send blocks.
 func (w *watch) runAndReport(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
-	switch cut = w.hub.Service.Survives(func() *boardpb.Result { return run(ctx) }); {
+	cut = w.hub.Service.Survives(func() *boardpb.Result { return run(ctx) })
+	switch {
 	case cut == nil:
 	case cut.Code == boardpb.Code_CODE_SLOW_READER:
 		w.hub.Metrics.Dropped()
@@ -318,7 +319,8 @@ func (w *watch) catchUp(ctx context.Context) (progress bool, cut *boardpb.Result
 			return progress, cut
 		}
 		sent, cut := w.sendPage(ctx, b)
-		if progress = progress || sent; cut != nil {
+		progress = progress || sent
+		if cut != nil {
 			return progress, cut
 		}
 	}

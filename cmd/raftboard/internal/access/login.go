@@ -73,7 +73,8 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 		login.Endpoints = a.g.Endpoints
 	}
 	cfg := client.DefaultConfig()
-	if cfg.Endpoints = login.Endpoints; cfg.Validate() != nil {
+	cfg.Endpoints = login.Endpoints
+	if cfg.Validate() != nil {
 		return exitcode.Usagef("--endpoints HOST:8970", "%v", cfg.Validate())
 	}
 	bundle, err := login.Trust(ctx, nil)
@@ -168,7 +169,8 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 		}
 		return describe(old)
 	}
-	if p.Name = a.g.Profile; p.Name != "" && p.Name != profile.None {
+	p.Name = a.g.Profile
+	if p.Name != "" && p.Name != profile.None {
 		switch other := holder(p.Name); {
 		case other == "":
 			return "", nil
@@ -179,7 +181,8 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 				Msg: fmt.Sprintf("%s names the profile %s, which holds another login: %s", profile.Variable, p.Name, other)}
 		}
 	}
-	if p.Name = a.renewed(*p); p.Name != "" {
+	p.Name = a.renewed(*p)
+	if p.Name != "" {
 		return "", nil
 	}
 	first := p.Cluster
@@ -189,7 +192,8 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 	longer := fmt.Sprintf("%.24s-%.32s", first, p.Principal)
 	p.Name = first
 	for n := 1; holder(p.Name) != ""; n++ {
-		if p.Name = longer; n > 1 {
+		p.Name = longer
+		if n > 1 {
 			p.Name += fmt.Sprint("-", n)
 		}
 	}

@@ -50,7 +50,8 @@ func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Compl
 		return nil, ctx.Err()
 	case got := <-o.pending:
 		// If the upload has failed, try to leave the completion to the worker, which can wait longer for the store.
-		if o.pending = nil; got.err != nil && job.LeaveCompletion(dir, op) == nil {
+		o.pending = nil
+		if got.err != nil && job.LeaveCompletion(dir, op) == nil {
 			return nil, fmt.Errorf("%w; %w", got.err, toolset.ErrLeftToWorker)
 		}
 		return got.files, got.err

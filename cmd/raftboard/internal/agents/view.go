@@ -39,7 +39,8 @@ system prompt.`,
 		Example: `raftboard append facts/port 8970 --as scout
 raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 		Run: func(ctx context.Context, args []string) error {
-			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 && q.About == "" {
+			q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...))
+			if len(q.Subscribe) == 0 && q.About == "" {
 				return exitcode.Usagef(a.console.Hint("{view 'facts/*'}"), "a view needs a PATTERN: it is not everything")
 			}
 			q.Pinned, q.Job = cli.AsPatterns(q.Pinned), cli.InheritedJob()

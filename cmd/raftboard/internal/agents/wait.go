@@ -57,7 +57,8 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 			r, err := send()
 			// Below feature level 2 the board refuses Resume, so the wait is sent again without it.
 			if op.Resume && client.CodeOf(err) == boardpb.Code_CODE_NOT_ACTIVE {
-				if op.Resume = false; after == 0 {
+				op.Resume = false
+				if after == 0 {
 					a.console.Warn("warning: below feature level 2, only changes from now on count; give --after to miss none")
 				}
 				r, err = send()

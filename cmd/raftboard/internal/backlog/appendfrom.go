@@ -57,7 +57,8 @@ func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remot
 }
 
 func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *boardpb.Append) (err error) {
-	if f.read.Key, f.read.SharedKeys = backlogfile.OneKey(key), true; strings.Contains(key, "{") {
+	f.read.Key, f.read.SharedKeys = backlogfile.OneKey(key), true
+	if strings.Contains(key, "{") {
 		if f.read.Key, err = backlogfile.ParseTemplate(key); err != nil {
 			return exitcode.Usagef(f.reword(backlogfile.KeyHint), "%v", err)
 		}
@@ -91,7 +92,8 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 	if err = l.prepare(ctx); err == nil && !f.post.DryRun {
 		err = l.send(ctx)
 	}
-	if a.console.ShowProgress(""); err != nil {
+	a.console.ShowProgress("")
+	if err != nil {
 		if l.added > 0 {
 			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to append the rest", l.added+l.existing, file.Len())
 		}
@@ -105,7 +107,8 @@ func (a *app) noteSkipped(all []backlogfile.Skipped) (list []render.Object) {
 	paths, warn := map[string][]string{}, map[string]func(string, ...any){}
 	for _, s := range all {
 		list = append(list, render.Obj("path", s.Path, "reason", s.Reason))
-		if paths[s.Reason], warn[s.Reason] = append(paths[s.Reason], render.Safe(s.Path)), a.console.Warn; s.Loss {
+		paths[s.Reason], warn[s.Reason] = append(paths[s.Reason], render.Safe(s.Path)), a.console.Warn
+		if s.Loss {
 			warn[s.Reason] = a.console.WarnOfLoss
 		}
 	}
@@ -125,10 +128,12 @@ func firstFew(names []string) string {
 
 // report prints the counts, and in a dry run also the rows that are new.
 func (l *load) report(skipped []render.Object) error {
-	if slices.Sort(l.outdated); len(l.outdated) > 0 {
+	slices.Sort(l.outdated)
+	if len(l.outdated) > 0 {
 		l.console.Warn("note: these entries have the same source but are no longer in the input; invalidate those that are wrong: %s", firstFew(l.outdated))
 	}
-	if slices.Sort(l.ofOtherFolder); len(l.ofOtherFolder) > 0 {
+	slices.Sort(l.ofOtherFolder)
+	if len(l.ofOtherFolder) > 0 {
 		l.console.Warn("note: this folder's source is %s, because these entries seem to come from another folder of its name: %s",
 			render.Safe(l.common.Source), firstFew(l.ofOtherFolder))
 	}

@@ -142,7 +142,8 @@ func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
 				used = append(used, item.Key)
 			}
 		}
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			return used
 		}
 	}
@@ -160,11 +161,13 @@ func (l *load) catchUp(ctx context.Context, keys []string) error {
 				return err
 			}
 			l.mu.Lock()
-			if more = page.GetHasMore(); before == 0 {
+			more = page.GetHasMore()
+			if before == 0 {
 				known, l.versions[keys[n]] = l.versions[keys[n]], 0
 			}
 			for _, e := range page.GetEntries() { // newest first
-				if before = e.Version; !e.Deleted {
+				before = e.Version
+				if !e.Deleted {
 					l.versions[e.Key] = max(l.versions[e.Key], e.Version)
 				}
 				if e.Deleted || e.Version <= known {
@@ -193,7 +196,8 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	}
 	switch {
 	case found && !l.onBoard[i]:
-		if l.onBoard[i], l.existing = true, l.existing+1; invalidated {
+		l.onBoard[i], l.existing = true, l.existing+1
+		if invalidated {
 			l.invalidated++
 		}
 	case !found && !invalidated && fromThisInput:
@@ -225,7 +229,8 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 		// Only a batch whose rows all have one key may grow beyond MaxTxn.
 		hasSeveralKeys := len(b.txn.Guards) > 1 || batchOf[row.Key] != b
 		full := len(b.rows) == l.rowsOfKey || len(b.rows) >= state.MaxTxn && hasSeveralKeys
-		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || full {
+		b.bytes += proto.Size(row)
+		if b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
 		}
 		// Stop if an earlier batch already has this row's key.
@@ -239,7 +244,8 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 			}
 			batchOf[row.Key], keys, b.txn.Guards = b, append(keys, row.Key), append(b.txn.Guards, guard)
 		}
-		if most--; len(b.rows) == 0 {
+		most--
+		if len(b.rows) == 0 {
 			all = append(all, b)
 		}
 		b.rows, b.txn.Ops = append(b.rows, i), append(b.txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}})
@@ -272,7 +278,8 @@ func (l *load) send(ctx context.Context) error {
 		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE: // no row is at fault, so err ends the load
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 			before := l.existing
-			if err = l.catchUp(ctx, keys); l.existing > before { // another load is adding these rows
+			err = l.catchUp(ctx, keys)
+			if l.existing > before { // another load is adding these rows
 				lastWrite = time.Now()
 			} else if err == nil && time.Since(lastWrite) > cmp.Or(l.flags.post.WaitForRoom, time.Minute) {
 				err = &exitcode.Error{Status: exitcode.State, Msg: "others write to " + refused.Result.Key + " so often that the load gets no turn",

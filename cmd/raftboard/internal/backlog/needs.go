@@ -130,7 +130,8 @@ func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string
 				keys[row.Lease.Key] = true
 			}
 		}
-		if q.After = page.GetNext(); q.After == "" {
+		q.After = page.GetNext()
+		if q.After == "" {
 			return keys, err
 		}
 	}

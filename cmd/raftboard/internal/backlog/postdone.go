@@ -89,7 +89,8 @@ func (a *app) noteDoneOnlyInFile(ctx context.Context, b *client.Board, list *pos
 			}
 			for _, item := range page.Items {
 				if item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE && item.Status != boardpb.ItemStatus_ITEM_STATUS_CANCELLED {
-					if count++; first == "" {
+					count++
+					if first == "" {
 						first = item.Key
 					}
 				}

@@ -133,7 +133,8 @@ func (c *backlogCheck) rowsOnBoard(ctx context.Context, list *postList) ([]bool,
 			return nil
 		}
 		got, _, err := c.board.Get(ctx, keys[i], client.ReadOptions{})
-		if onBoard[i] = got.GetLease().GetPosted(); err != nil && !errors.Is(err, client.ErrNotFound) {
+		onBoard[i] = got.GetLease().GetPosted()
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return &client.ItemError{Index: i, Err: err}
 		}
 		return nil

@@ -33,7 +33,8 @@ func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2
 		if !slices.ContainsFunc(item.After, isNew) {
 			continue
 		}
-		if reads++; reads > maxUnmatchedReads {
+		reads++
+		if reads > maxUnmatchedReads {
 			a.console.Suggest("note: only the first $count patterns were checked for matches; {claims $pattern --free} shows what each item waits for",
 				len(asked), pattern)
 			return

@@ -78,7 +78,8 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	}
 	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
-		if err = failure; err == nil {
+		err = failure
+		if err == nil {
 			err = f.download(ctx, item)
 		}
 		if err == nil {
@@ -88,10 +89,12 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		if err != nil {
 			break
 		}
-		if printed++; item.ResultWithheld {
+		printed++
+		if item.ResultWithheld {
 			withheld++
 		} else if item.ResultGone {
-			if missed++; missed == 1 {
+			missed++
+			if missed == 1 {
 				a.console.WarnOfLoss("warning: the result of %s was removed before it could be read; the output marks such results as gone", item.Key)
 			}
 		}

@@ -174,7 +174,8 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
 		}
 	}
-	if row = append(row, sumCells(item, s.flags.sums)...); s.ignored {
+	row = append(row, sumCells(item, s.flags.sums)...)
+	if s.ignored {
 		row = append(row, render.CSVText(attempttext.Ignored(item.Landing, landnote.MaxIgnored)))
 	}
 	return s.out.CSVRow(row)

@@ -32,7 +32,8 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		waiting, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
 		last, err := b.WaitForQueueFunc(waiting, pattern, a.waitExplainer(waiting, b, pattern))
-		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
+		queue = cmp.Or(last, queue)
+		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			a.console.NoteStillToPost(queue)
 			return &exitcode.Error{Status: exitcode.Timeout,
 				Msg:  fmt.Sprintf("%s has not ended within %v; at the last count: %s", pattern, f.wait, queueText(queue)),

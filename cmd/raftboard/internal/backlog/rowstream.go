@@ -48,7 +48,8 @@ func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 	for _, cell := range cells {
 		s.bytes += len(cell)
 	}
-	if s.table.Row(cells...); len(s.table.Rows) < alignedRows && s.bytes < alignedBytes && !s.live {
+	s.table.Row(cells...)
+	if len(s.table.Rows) < alignedRows && s.bytes < alignedBytes && !s.live {
 		return nil
 	}
 	return s.flush()
@@ -56,7 +57,8 @@ func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 
 func (s *rowStream) flush() error {
 	rows := s.table.Rows
-	if s.table.Rows, s.bytes = nil, 0; len(rows) == 0 {
+	s.table.Rows, s.bytes = nil, 0
+	if len(rows) == 0 {
 		return nil
 	}
 	return s.out.StreamRows(s.table.Columns, rows)

@@ -58,7 +58,8 @@ func (s *scanner) next(cells []string) ([]string, error) {
 	if s.text == "" && !s.seesEnd() {
 		return nil, s.r.rowTooLong(line)
 	}
-	if s.skip(len(view) - len(s.text)); s.isSheet {
+	s.skip(len(view) - len(s.text))
+	if s.isSheet {
 		s.line = line + 1
 	}
 	return cells, nil

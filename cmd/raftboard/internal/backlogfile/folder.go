@@ -73,7 +73,8 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	}
 	names, ignored := make([]string, len(entries)), map[string]bool{}
 	for i, entry := range entries {
-		if names[i] = entry.Name(); names[i] == ".git" || names[i] == ".gitignore" && top == "" {
+		names[i] = entry.Name()
+		if names[i] == ".git" || names[i] == ".gitignore" && top == "" {
 			top = dir
 		}
 	}
@@ -85,7 +86,8 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	for _, entry := range entries {
 		name, path := filepath.Join(within, entry.Name()), filepath.Join(dir, entry.Name())
 		r.path = strings.ToValidUTF8(filepath.ToSlash(name), "\ufffd")
-		switch err = ctx.Err(); {
+		err = ctx.Err()
+		switch {
 		case strings.HasPrefix(entry.Name(), "."):
 			r.skip("hidden", false)
 		case ignored[entry.Name()]:

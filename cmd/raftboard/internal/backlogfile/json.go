@@ -26,7 +26,8 @@ type jsonRows struct {
 func (r *reader) readJSON(text window, format Format) (err error) {
 	text.trimEnd(unicode.IsSpace)
 	j := &jsonRows{reader: r, text: text, line: 1}
-	if j.advance(0); format == JSON && j.startsWith("[") && !isValuePerLine(j.text.view()) {
+	j.advance(0)
+	if format == JSON && j.startsWith("[") && !isValuePerLine(j.text.view()) {
 		err = j.readArray()
 	} else {
 		r.file.Format = JSONLines
@@ -47,7 +48,8 @@ func isValuePerLine(text string) bool {
 
 func (j *jsonRows) readArray() error {
 	last, err := j.eachPart(func(_ string, lead leadIn) error { return j.readDocument(lead) })
-	if j.advance(0); err == nil && j.text.more() {
+	j.advance(0)
+	if err == nil && j.text.more() {
 		return j.syntaxError(last)
 	}
 	return err
@@ -60,7 +62,8 @@ func (j *jsonRows) readSequence() error {
 			return err
 		}
 		lastLine := j.line
-		if j.advance(0); j.text.more() && j.line == lastLine && !j.startsWith("{") {
+		j.advance(0)
+		if j.text.more() && j.line == lastLine && !j.startsWith("{") {
 			return errorAt(j.line, jsonHint, "the line is not one JSON value")
 		}
 		previous = start
@@ -142,7 +145,8 @@ func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 	start, end := j.place(), place{}
 	var fields []string
 	array, found := findPath(start, j.opts.RowsFrom, func(of place) (names []string, values []place) {
-		if j.moveTo(of); err != nil || !j.startsWith("{") && !j.startsWith("[") {
+		j.moveTo(of)
+		if err != nil || !j.startsWith("{") && !j.startsWith("[") {
 			return nil, nil
 		}
 		_, err = j.eachPart(func(name string, lead leadIn) error {
@@ -157,7 +161,8 @@ func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 	if err != nil {
 		return err
 	}
-	if j.moveTo(array); !found || !j.startsWith("[") {
+	j.moveTo(array)
+	if !found || !j.startsWith("[") {
 		return errorAt(start.line, "give --rows-from the path of the array; the outermost fields are "+quote(strings.Join(fields, ", ")),
 			"the JSON has no array %q", j.opts.RowsFrom)
 	}

@@ -50,7 +50,8 @@ func valueEnd(text string, at int) int {
 		case ']', '}':
 			depth--
 		}
-		if at++; depth == 0 {
+		at++
+		if depth == 0 {
 			break
 		}
 	}
@@ -107,7 +108,8 @@ func appendCompact(dst []byte, text string) []byte {
 
 // canonical returns a text that all spellings of a valid JSON value share, and that no other value has.
 func canonical(text string) string {
-	switch text = strings.Trim(text, jsonSpace); {
+	text = strings.Trim(text, jsonSpace)
+	switch {
 	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
 		members := make([]string, 0, 8)
 		for name, member := range (part{text: text}).parts() {
@@ -143,7 +145,8 @@ func (p part) parts() iter.Seq2[string, part] {
 			name := strconv.Itoa(i)
 			if text[0] == '{' {
 				end := stringEnd(text, at)
-				if name = text[at+1 : end-1]; strings.Contains(name, `\`) {
+				name = text[at+1 : end-1]
+				if strings.Contains(name, `\`) {
 					name = render.Raw(text[at:end]).Text()
 				}
 				at = skipSpace(text, skipSpace(text, end)+1)

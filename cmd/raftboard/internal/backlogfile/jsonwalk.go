@@ -96,7 +96,8 @@ func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last lea
 			if name, _, err = j.takeValue(last); err != nil {
 				return last, err
 			}
-			if j.advance(0); name[0] != '"' || !j.startsWith(":") {
+			j.advance(0)
+			if name[0] != '"' || !j.startsWith(":") {
 				return last, j.syntaxError(last)
 			}
 			name = render.Raw(name).Text()

@@ -100,7 +100,8 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if err == nil {
 		err = r.readRows(raw)
 	}
-	if r.closeSpools(); r.diskErr != nil {
+	r.closeSpools()
+	if r.diskErr != nil {
 		err = diskError(r.diskErr)
 	}
 	// The reader of workbooks reports a stop as a damaged file, so the real cause replaces that error.
@@ -268,7 +269,8 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 		return err
 	}
 	if r.onlyCounts {
-		if r.rowNumber++; r.rowNumber <= r.limits.rows {
+		r.rowNumber++
+		if r.rowNumber <= r.limits.rows {
 			return nil
 		}
 	}
@@ -305,7 +307,8 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 		r.readPaths(item, cells)
 		r.file.rows = append(r.file.rows, uint32(row))
 	}
-	if r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After))); r.itemBytes > r.limits.itemBytes {
+	r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After)))
+	if r.itemBytes > r.limits.itemBytes {
 		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
 	}
 	if id := r.id.in(cells); id != "" {

@@ -162,7 +162,8 @@ func (r *reader) readLines(text window) error {
 	}
 	number, padded := 0, false
 	for line, whole := range text.lines() {
-		if number++; !whole {
+		number++
+		if !whole {
 			return r.rowTooLong(number)
 		}
 		if strings.TrimSpace(line) == "" {

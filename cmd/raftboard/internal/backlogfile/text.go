@@ -36,7 +36,8 @@ func (w window) pieces() iter.Seq[string] {
 			for n < len(text) && splits(text[n-1], text[n:]) {
 				n++
 			}
-			if w.skip(n); !yield(text[:n]) {
+			w.skip(n)
+			if !yield(text[:n]) {
 				return
 			}
 		}
@@ -106,7 +107,8 @@ func (r *reader) decode(text window, found survey) (window, error) {
 	if found.untidy {
 		tidy := r.newSpool()
 		for piece := range text.pieces() {
-			if piece = withoutCRLF(piece); found.loneReturns > found.lineFeeds {
+			piece = withoutCRLF(piece)
+			if found.loneReturns > found.lineFeeds {
 				piece = strings.ReplaceAll(piece, "\r", "\n")
 			}
 			// Files that were joined with cat have byte order marks in the middle.

@@ -216,7 +216,8 @@ func (r *reader) chooseSheet(book *openBook) (string, error) {
 			return "", err
 		}
 		if visible, _ := book.GetSheetVisible(sheet); has && visible {
-			if filled = append(filled, sheet); fits {
+			filled = append(filled, sheet)
+			if fits {
 				fitting = append(fitting, sheet)
 			}
 		} else if has {

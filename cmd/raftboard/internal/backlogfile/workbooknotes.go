@@ -73,7 +73,8 @@ type cellTally struct{ cells, line, column int }
 
 // add counts one cell. Columns are numbered from 0.
 func (t *cellTally) add(line, column int) {
-	if t.cells++; t.cells == 1 {
+	t.cells++
+	if t.cells == 1 {
 		t.line, t.column = line, column
 	}
 }

@@ -47,7 +47,8 @@ var escapedHalf = lazyregexp.New(`_x[dD][89a-fA-F][[:xdigit:]]{2}_`)
 
 func (t richText) facts() (facts textFacts) {
 	add := func(text string, f font) {
-		if facts.bytes += uint32(len(text)); strings.TrimSpace(text) != "" {
+		facts.bytes += uint32(len(text))
+		if strings.TrimSpace(text) != "" {
 			facts.found |= f.differences()
 			facts.found.setIf(escapedText, escapedHalf.MatchString(text))
 		}

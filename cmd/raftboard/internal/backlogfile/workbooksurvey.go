@@ -128,7 +128,8 @@ func (s *sheetSurvey) visit(e element) error {
 		} else {
 			s.line, s.lineBytes = max(line, s.line+1), 0
 		}
-		if s.column = -1; isHidden("ht") {
+		s.column = -1
+		if isHidden("ht") {
 			s.hiddenRows[s.line] = true
 		}
 	case "col":
@@ -141,7 +142,8 @@ func (s *sheetSurvey) visit(e element) error {
 		s.merges.add(areaOf(e.attribute("ref")))
 	case "hyperlink":
 		link := areaOf(e.attribute("ref"))
-		if link.text = s.relations[e.attribute("id")].target; e.attribute("location") != "" {
+		link.text = s.relations[e.attribute("id")].target
+		if e.attribute("location") != "" {
 			link.text += "#" + e.attribute("location")
 		}
 		s.links.add(link)

@@ -25,7 +25,8 @@ restore into a new cluster, it also copies the files that the store has under th
 		Example: `raftboard attachments check --verify`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			if request.Board = cli.First(args); len(args) == 0 && a.g.Typed("board") {
+			request.Board = cli.First(args)
+			if len(args) == 0 && a.g.Typed("board") {
 				request.Board = a.g.Board
 			}
 			total, err := a.checkAttachments(ctx, &request)
@@ -99,7 +100,8 @@ func (a *app) checkRestored(ctx context.Context, boards []string) error {
 			return err
 		}
 		say := a.console.Warn
-		if lost = append(lost, total.Problems...); len(total.Problems) > 0 {
+		lost = append(lost, total.Problems...)
+		if len(total.Problems) > 0 {
 			say = a.console.WarnOfLoss
 		}
 		say("board %s: %s", name, checkedText(total))

@@ -96,7 +96,8 @@ func declareNamespace(s *boardpb.BoardSettings, target, value string) (known boo
 	case "purpose":
 		ns.Purpose = value
 	default:
-		if ns.Mode = boardpb.Mode(boardpb.Mode_value["MODE_"+strings.ToUpper(value)]); ns.Mode == boardpb.Mode_MODE_UNSPECIFIED {
+		ns.Mode = boardpb.Mode(boardpb.Mode_value["MODE_"+strings.ToUpper(value)])
+		if ns.Mode == boardpb.Mode_MODE_UNSPECIFIED {
 			return true, exitcode.Usagef("give append, owned, leased, single, shared or once", "%q is no mode", value)
 		}
 	}

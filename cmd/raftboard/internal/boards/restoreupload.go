@@ -47,7 +47,8 @@ func (u *upload) sendRecord(ctx context.Context, r *boardpb.SnapshotRecord) erro
 	if u.restorer == nil {
 		u.restorer, u.refs, u.sent, u.told = u.client.RestoreBoard(r.Board), references{}, 0, 0
 	}
-	if u.sent += uint64(proto.Size(r)); u.sent-u.told >= max(progressBytes, u.told/4) {
+	u.sent += uint64(proto.Size(r))
+	if u.sent-u.told >= max(progressBytes, u.told/4) {
 		u.console.Warn("board %s: %s sent", r.Board, render.Bytes(u.sent))
 		u.told = u.sent
 	}
@@ -60,7 +61,8 @@ func (u *upload) finish(ctx context.Context, b *storedBoard) error {
 	}
 	was := u.there[b.name].GetIncarnation()
 	r, err := cli.Settled(u.restorer.Finish(ctx, b.rev, b.digest[:], was))
-	if u.restorer = nil; err != nil {
+	u.restorer = nil
+	if err != nil {
 		return err
 	}
 	u.notePausedSchedules(ctx, b.name)

@@ -162,7 +162,8 @@ func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func
 			return nil
 		}
 		failed = each(r)
-		if seen++; failed == nil && seen == boards[0].records {
+		seen++
+		if failed == nil && seen == boards[0].records {
 			failed, boards, seen = ended(boards[0]), boards[1:], 0
 		}
 		if failed != nil || len(boards) == 0 {

@@ -80,7 +80,8 @@ func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) e
 		}
 		for _, one := range allLimits() {
 			if one.Name == name {
-				if known = true; n > one.Most {
+				known = true
+				if n > one.Most {
 					return exitcode.Usagef(fmt.Sprintf("%s=%d", name, one.Default), "%q is too large", arg)
 				}
 				one.Set(s, n)

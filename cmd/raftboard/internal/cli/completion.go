@@ -39,7 +39,8 @@ func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]
 	defer giveUp()
 	timer := time.AfterFunc(max(limit, completionReach), giveUp)
 	_, err := comp.Remote.Connect(reaching)
-	if timer.Stop(); err != nil {
+	timer.Stop()
+	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	ctx, cancel := context.WithTimeout(reaching, limit+8*comp.Remote.roundTrip())
@@ -90,7 +91,8 @@ func keysStartingWith(typed string, page func(pattern, after string) (keys []str
 			if err != nil {
 				break // the pattern meets no namespace, or the time is up
 			}
-			if out, after = append(out, keys...), next; after == "" {
+			out, after = append(out, keys...), next
+			if after == "" {
 				break
 			}
 		}

@@ -38,7 +38,8 @@ func (con *Console) WarnOfDroppedValues(cmd *cobra.Command, line []string) {
 	values := map[string][]string{}
 	_ = again.ParseAll(line, func(f *pflag.Flag, value string) error { // cobra has accepted this line already
 		if f.Value.Type() == "string" && con.g.flags.Lookup(f.Name) != f && !slices.Contains(values[f.Name], value) {
-			if values[f.Name] = append(values[f.Name], value); len(values[f.Name]) == 2 {
+			values[f.Name] = append(values[f.Name], value)
+			if len(values[f.Name]) == 2 {
 				con.Warn("warning: --%s takes one value, so only the last one counts", f.Name)
 			}
 		}

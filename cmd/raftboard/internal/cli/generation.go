@@ -78,7 +78,8 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 		// A job of run or work sets or appends to a key other than its item's. The write then counts as partial work on that item. If
 		// the job has turned to another board or loop, no generation is found, and the write stays as it is.
 		item := &boardpb.LeaseRef{Key: key}
-		if fill(key, &item.Generation, heldOnly); item.Generation != 0 {
+		fill(key, &item.Generation, heldOnly)
+		if item.Generation != 0 {
 			attach(cmd, item)
 		}
 	}

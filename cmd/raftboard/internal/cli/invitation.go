@@ -117,7 +117,8 @@ func readPaste(terminal io.Reader, prompts io.Writer) (string, error) {
 			if invite.Whole(text) || waiting && emptyLine {
 				return text, nil
 			}
-			if line = nil; waiting {
+			line = nil
+			if waiting {
 				_, _ = fmt.Fprint(prompts, "\r\nThat is not a whole string yet. Paste the rest, or press Enter to stop: ")
 			}
 		}

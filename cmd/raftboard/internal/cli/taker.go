@@ -35,7 +35,8 @@ const farAway = 20 * time.Millisecond
 // command will not wait, SizeLoop saves a round trip: it opens a loop with a short TTL during that read. Take then prolongs the loop
 // while it sends its request.
 func (t *Taker) SizeLoop(ctx context.Context, wait time.Duration, lease func() time.Duration) (err error) {
-	if t.short = wait == 0 && t.Remote.roundTrip() >= farAway; t.short {
+	t.short = wait == 0 && t.Remote.roundTrip() >= farAway
+	if t.short {
 		lease, t.TTL = concurrent.Start(lease), ShortestLoop
 		err = t.open(ctx, 0)
 	}

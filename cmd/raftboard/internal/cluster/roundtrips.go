@@ -26,7 +26,8 @@ func networkLines(s *wirepb.StatusResponse) (lines []string) {
 		for _, trip := range n.GetRoundTrips() {
 			trips = append(trips, "to "+cmp.Or(names[trip.GetNodeId()], trip.GetNodeId())+" "+tripText(trip))
 		}
-		if slices.Sort(trips); len(trips) > 0 {
+		slices.Sort(trips)
+		if len(trips) > 0 {
 			lines = append(lines, "ROUND TRIP from "+n.GetName()+"   "+strings.Join(trips, "   "))
 			countsElections = countsElections || n.GetId() == s.GetNodeId()
 		}

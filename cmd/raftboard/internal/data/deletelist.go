@@ -48,7 +48,8 @@ func (a *app) eachPage(ctx context.Context, pattern string, visit func(keys []*w
 		if p.err != nil {
 			return p.err
 		}
-		if next = nil; p.GetNext() != "" {
+		next = nil
+		if p.GetNext() != "" {
 			next = read(p.Next)
 		}
 		firstRev = cmp.Or(firstRev, p.rev)
@@ -100,7 +101,8 @@ func (a *app) previewDelete(ctx context.Context, pattern string, dryRun bool) er
 	table := &render.Table{Columns: render.Cols("KEY", "VERSION", "TIME", "AUTHOR", "BYTES")}
 	err := a.eachPage(ctx, pattern, func(keys []*wirepb.ListItem, _ uint64) error {
 		for _, it := range keys {
-			if matched++; matched <= keysShown {
+			matched++
+			if matched <= keysShown {
 				first = append(first, it.Key)
 				table.Row(it.Key, cli.Num(it.Version), render.Time(it.WallMs), it.Author, cli.Num(it.Bytes))
 			}

@@ -145,7 +145,8 @@ func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
 		d.rows = append(d.rows, []render.Cell{{Text: e.GetKey()}, {Text: cli.Num(e.GetVersion())}, {Text: cli.Num(e.GetRev())},
 			{Text: e.GetAuthor()}, {Text: string(e.GetValue())}})
 		// The histories of a page's keys may be of any length, so print the rows before they take too much memory.
-		if d.rowBytes += len(e.GetValue()); d.rowBytes >= heldBytes {
+		d.rowBytes += len(e.GetValue())
+		if d.rowBytes >= heldBytes {
 			return d.flush()
 		}
 		return nil

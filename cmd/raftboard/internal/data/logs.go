@@ -86,7 +86,8 @@ func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery
 	} else {
 		err = p.print(read.Rev, log)
 	}
-	if p.endLine(); p.last != nil && errors.Is(err, client.ErrNotFound) {
+	p.endLine()
+	if p.last != nil && errors.Is(err, client.ErrNotFound) {
 		return cli.Hinted(cli.Refused(err), "it was removed while you followed it, as by purge or keep_done, so its last lines may be missing")
 	}
 	for _, attempt := range p.last.GetAttempts() {

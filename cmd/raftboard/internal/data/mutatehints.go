@@ -89,7 +89,8 @@ func (m *mutation) checkProgram() error {
 // correctedLine is the caller's own command if that can run, and otherwise an example.
 func (m *mutation) correctedLine() string {
 	other := *m
-	if other.argv = runnable(m.argv); other.argv != nil {
+	other.argv = runnable(m.argv)
+	if other.argv != nil {
 		return other.line()
 	}
 	other.argv, other.text, other.initial = []string{"awk", `{printf "%.16g", $1 + 1}`}, false, new("0")

@@ -111,7 +111,8 @@ type boundedOutput struct {
 }
 
 func (o *boundedOutput) Write(p []byte) (int, error) {
-	if o.data = append(o.data, p...); len(o.data) > maxOutput {
+	o.data = append(o.data, p...)
+	if len(o.data) > maxOutput {
 		o.overflow()
 		return 0, errTooMuch
 	}

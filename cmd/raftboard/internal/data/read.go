@@ -110,14 +110,16 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		answer, read, err := a.getRef(ctx, b, key, f.atRev)
 		if err != nil {
 			// Stop after an interruption or if the cluster is unavailable.
-			if miss(cli.Refused(err)); ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
+			miss(cli.Refused(err))
+			if ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
 				break // every further key would wait as long
 			}
 			continue
 		}
 		if files != nil {
 			versions, err := a.versionsToFetch(ctx, b, answer, a.remote.ReadingAt(f.atRev))
-			if toFetch = append(toFetch, versions...); err != nil {
+			toFetch = append(toFetch, versions...)
+			if err != nil {
 				miss(err)
 			}
 		}

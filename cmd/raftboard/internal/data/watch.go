@@ -83,7 +83,8 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 				if err := a.watched(ctx, f, m); err != nil {
 					return err
 				}
-				if shown++; shown == f.count && !f.noFollow {
+				shown++
+				if shown == f.count && !f.noFollow {
 					return errEnough
 				}
 				return nil

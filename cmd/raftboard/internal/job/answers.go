@@ -87,7 +87,8 @@ func (a *answers) endLine() {
 	printed := a.line
 	line, overlong := bytes.TrimSpace(bytes.TrimPrefix(a.line, []byte("\ufeff"))), a.overlong
 	a.line, a.overlong = a.line[:0], false
-	if a.number++; len(line) == 0 && !overlong {
+	a.number++
+	if len(line) == 0 && !overlong {
 		return
 	}
 	fields, flaw := fieldsOf(line)

@@ -58,7 +58,8 @@ func (r *Relay) Start(guard *Guard, cmd *exec.Cmd) (process *Process, err error)
 	r.pipes, r.givenUp = map[*outlet]*pipe{}, make(chan struct{})
 	cmd.Stderr, err = r.open(os.Stderr, r.Log.Stderr, &r.stderr)
 	// If this process's two streams are the same, as after 2>&1, the command gets one pipe for both. Two would mix up the order.
-	if cmd.Stdout = cmd.Stderr; err == nil && !platform.SameStream(os.Stdout, os.Stderr) {
+	cmd.Stdout = cmd.Stderr
+	if err == nil && !platform.SameStream(os.Stdout, os.Stderr) {
 		cmd.Stdout, err = r.open(os.Stdout, r.Log.Stdout, &r.stdout)
 	}
 	if err == nil {

@@ -86,7 +86,8 @@ func (o *output) Write(p []byte) (int, error) {
 	if o.log != nil {
 		_, _ = o.log.Write(p) // a command must not fail because of its log
 	}
-	if o.tooLarge = o.tooLarge || len(o.data)+len(p) > state.MaxValueBytes; o.tooLarge {
+	o.tooLarge = o.tooLarge || len(o.data)+len(p) > state.MaxValueBytes
+	if o.tooLarge {
 		o.overflow(ErrTooLarge)
 	} else {
 		o.data = append(o.data, p...)
@@ -126,7 +127,8 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 func (w *lineWriter) endLine() {
 	before := len(w.ready)
 	w.ready = appendLine(w.ready, w.line)
-	if w.line = w.line[:0]; len(w.ready) > before {
+	w.line = w.line[:0]
+	if len(w.ready) > before {
 		w.ready = append(w.ready, '\n')
 	}
 	if len(w.ready) >= longestLine {
@@ -163,7 +165,8 @@ func dropTerminalCodes(line []byte) []byte {
 	const start = "\x1b["
 	for kept := line[:0]; ; {
 		before, code, found := bytes.Cut(line, []byte(start))
-		if kept = append(kept, before...); !found {
+		kept = append(kept, before...)
+		if !found {
 			return kept
 		}
 		rest := bytes.TrimLeftFunc(code, func(c rune) bool { return '0' <= c && c <= '?' })

@@ -107,7 +107,8 @@ func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 
 // takeOverKept prepares to land the work that keptWork has returned, without running the command again.
 func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
-	if a.note.From = nil; work.Commit != "" {
+	a.note.From = nil
+	if work.Commit != "" {
 		a.note.From = &work.Work
 	}
 	err := a.takeOver(ctx, &work.Work, work.Offer)

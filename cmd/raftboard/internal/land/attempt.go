@@ -111,7 +111,8 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 		}
 	}
 	// The ref with the saved work must stay. A sweep removes the other temporary refs, which would slow down every fetch.
-	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 {
+	delete(a.passingRefs, a.ownRef())
+	if len(a.passingRefs) > 0 {
 		concurrent.Notify(b.sweepNow)
 	}
 	b.warn(ctx, a.tree.remove())
@@ -329,7 +330,8 @@ func (a *attempt) retryOnBoard(ctx context.Context, call func() error) error {
 		if err == nil || isFinal(err) || mustStartOver {
 			return err
 		}
-		if a.warn(ctx, err); concurrent.Sleep(ctx, pause(n, 2*time.Second)) != nil {
+		a.warn(ctx, err)
+		if concurrent.Sleep(ctx, pause(n, 2*time.Second)) != nil {
 			return context.Cause(ctx)
 		}
 	}
@@ -338,7 +340,8 @@ func (a *attempt) retryOnBoard(ctx context.Context, call func() error) error {
 // reportStage stores the attempt's stage and its problem, if any, in the note. That is only for readers: landing does not
 // depend on it.
 func (a *attempt) reportStage(ctx context.Context, stage string, problem error) {
-	if a.note.Stage, a.note.Problem = stage, ""; problem != nil {
+	a.note.Stage, a.note.Problem = stage, ""
+	if problem != nil {
 		a.note.Problem = cut(a.Mask(problem.Error()), 600)
 	}
 	a.warn(ctx, problem)
@@ -348,7 +351,8 @@ func (a *attempt) reportStage(ctx context.Context, stage string, problem error) 
 // waitThrough pauses after the n-th failure that is not the item's fault, and tells whether to try again.
 func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
 	// After repeated failures, give up the lock on the work's files. The trouble may be only this machine's, and must not block others.
-	if a.reportStage(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil {
+	a.reportStage(ctx, landnote.HeldUp, problem)
+	if n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil {
 		a.turn = nil
 	}
 	return a.wait(ctx, n)
@@ -357,7 +361,8 @@ func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
 func (a *attempt) sendNote(ctx context.Context) {
 	if text := string(asJSON(a.note)); text != a.sentNote {
 		err := a.storeNote(ctx, a.id, a.note)
-		if a.warn(ctx, err); err == nil {
+		a.warn(ctx, err)
+		if err == nil {
 			a.sentNote = text
 		}
 	}

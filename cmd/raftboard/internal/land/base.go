@@ -26,7 +26,8 @@ func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error 
 	if moved := q.commitOf("HEAD") != t.Start; q.err == nil && (moved || len(merging) > 0) {
 		var newest string
 		newest, q.err = a.newestHead(ctx) // the command may have pulled
-		if d.base = t.baseOfWork(q, cmp.Or(newest, t.Start)); d.base == "" {
+		d.base = t.baseOfWork(q, cmp.Or(newest, t.Start))
+		if d.base == "" {
 			return cmp.Or(q.err, errors.New("the command has switched to a branch that shares no history with "+a.Name))
 		}
 		commits := append([]string{d.base + "..HEAD"}, merging...)
@@ -71,7 +72,8 @@ func (t *tree) restoreBranches(q *inquiry) {
 		name, ended := move.how[strings.LastIndex(move.how, " ")+1:], moves[last].to
 		// If HEAD lacks these commits, the branch is the only place that has them, so it stays as it is. The branch that the work lands
 		// on is restored in any case.
-		if last = i + 1; !q.contains(moves[0].to, ended) && name != t.Branch {
+		last = i + 1
+		if !q.contains(moves[0].to, ended) && name != t.Branch {
 			continue
 		}
 		q.run("update-ref", "--no-deref", "HEAD", moves[0].to)
@@ -119,7 +121,8 @@ func (t *tree) leftBehind(q *inquiry) map[string]string {
 	found, visited := map[string]string{}, map[string]bool{t.Start: true}
 	moves := q.movesOf("HEAD")
 	for i, move := range moves {
-		if visited[move.to] = true; strings.HasPrefix(move.how, "commit") && leftByCheckout(moves[:i], move.to) {
+		visited[move.to] = true
+		if strings.HasPrefix(move.how, "commit") && leftByCheckout(moves[:i], move.to) {
 			found[move.to] = "has committed its work and then left that branch"
 		}
 	}

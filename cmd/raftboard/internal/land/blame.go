@@ -113,7 +113,8 @@ func (a *attempt) blameConflict(ctx context.Context, met conflict) error {
 	if err != nil {
 		return err
 	}
-	if a.takesTurn = true; once || winner == "" || a.lostRaces >= freeRaces {
+	a.takesTurn = true
+	if once || winner == "" || a.lostRaces >= freeRaces {
 		return mendable{met.error}
 	}
 	a.lostRaces++
@@ -177,12 +178,14 @@ type messageRefused struct{ error }
 func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	t, from := a.tree, a.note.From
 	again := from != nil && from.FinishedFor != "" && from.Form == landnote.Uncommitted
-	if a.uncommitted = true; again { // reuse the ref of the earlier attempt
+	a.uncommitted = true
+	if again { // reuse the ref of the earlier attempt
 		t.InUse, t.Commit, t.Ref = false, from.Commit, from.Ref
 		t.Refused = t.Refused || from.Refused
 	} else if t.Commit != "" { // reword the commit, because with its refused message it could not be pushed
 		commit, err := a.clone.commitTree(ctx, t.Commit+"^{tree}", savedSubject+a.id.Key, append([]string{t.Commit + "^"}, t.Merged...)...)
-		if a.warn(ctx, err); err == nil {
+		a.warn(ctx, err)
+		if err == nil {
 			t.Commit, t.Ref = commit, a.ownRef()
 		}
 	}
@@ -227,7 +230,8 @@ func (a *attempt) retryThroughOutage(ctx context.Context, operation func(context
 			_, trouble = a.newestHead(ctx)
 		}
 		if trouble == nil {
-			if unexplained++; unexplained == 3 {
+			unexplained++
+			if unexplained == 3 {
 				return err
 			}
 			a.wait(ctx, 0)

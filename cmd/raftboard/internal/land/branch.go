@@ -225,7 +225,8 @@ func (b *Branch) Finish(ctx context.Context) error {
 		if isFinal(err) {
 			return err
 		}
-		if b.warn(ctx, err); !b.wait(ctx, n) {
+		b.warn(ctx, err)
+		if !b.wait(ctx, n) {
 			return context.Canceled
 		}
 	}

@@ -37,7 +37,8 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 	c.env = c.environment(os.Environ())
 	version, err := c.run(ctx, "version")
 	var major, minor int
-	if _, _ = fmt.Sscanf(version, "git version %d.%d", &major, &minor); major*1000+minor < 2031 {
+	_, _ = fmt.Sscanf(version, "git version %d.%d", &major, &minor)
+	if major*1000+minor < 2031 {
 		return nil, exitcode.Usagef("install Git 2.31 or newer", "this machine's Git will not do: %s", cmp.Or(version, fmt.Sprint(err)))
 	}
 	out, err := c.run(ctx, "rev-parse", "--path-format=absolute", "--show-toplevel", "--git-common-dir", "--git-path", "hooks", "--show-prefix")

@@ -52,7 +52,8 @@ func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
 		return err
 	}
 	// With a nil list, the function without only removes repeats.
-	if t.leftOut = without(t.leftOut, nil); len(t.leftOut) > 0 {
+	t.leftOut = without(t.leftOut, nil)
+	if len(t.leftOut) > 0 {
 		a.log("these files belong to this machine, so they do not land: %s", someOf(t.leftOut))
 	}
 	ignored, err := t.newIgnored(ctx)
@@ -73,7 +74,8 @@ func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
 func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	t, q := a.tree, a.tree.git.inquire(ctx)
 	marked, err := t.markedFiles(ctx, d.base, d.work)
-	if a.commandsMessage = len(d.messages) > 0; !a.commandsMessage && a.note.From != nil {
+	a.commandsMessage = len(d.messages) > 0
+	if !a.commandsMessage && a.note.From != nil {
 		if text := q.messageOf(a.note.From.Commit); generationLine.MatchString(text) {
 			d.messages = []string{withoutRefusedSubject(text)}
 		}
@@ -89,7 +91,8 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	if len(d.messages) == 0 || is[messageRefused](err) && mayReplaceSubject {
 		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
-		if a.commandsMessage = false; is[messageRefused](err) {
+		a.commandsMessage = false
+		if is[messageRefused](err) {
 			// The hooks have refused the worker's own message. Run them on that message without the work: alone is their refusal, and
 			// untried is the error if they could not be run.
 			if alone, untried := a.tryMessageHooks(ctx, d.base); untried != nil {

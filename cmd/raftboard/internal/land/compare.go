@@ -107,7 +107,8 @@ func (b *Branch) listItems(ctx context.Context, in boardpb.LeaseState) (rows []*
 	for q := (&wirepb.LeasesQuery{Pattern: "**", States: []boardpb.LeaseState{in}, Limit: 1000}); ; {
 		page, _, err := b.Board.Leases(ctx, q, client.ReadOptions{})
 		rows = append(rows, slices.DeleteFunc(page.GetLeases(), func(row *wirepb.LeaseRow) bool { return row.GetLanding().GetBranch() != b.Name })...)
-		if q.After = page.GetNext(); q.After == "" {
+		q.After = page.GetNext()
+		if q.After == "" {
 			slices.SortStableFunc(rows, func(x, y *wirepb.LeaseRow) int { return cmp.Compare(x.Lease.EndedWallMs, y.Lease.EndedWallMs) })
 			return rows, err
 		}
@@ -208,7 +209,8 @@ func (b *Branch) landedElsewhere(q *inquiry, head string, onRemote bool) (found 
 	// Each restore starts a new range of generations, so a lower generation is from before the last restore. A fork is
 	// not marked as one, but it begins without events, and so looks like a board whose events were trimmed.
 	firstGeneration, mayBeFork := board.GetRestores()<<40, onRemote && board.GetTrimmedChangeRev() > 0
-	if q.err = cmp.Or(q.err, err); firstGeneration == 0 && !mayBeFork {
+	q.err = cmp.Or(q.err, err)
+	if firstGeneration == 0 && !mayBeFork {
 		return nil
 	} else if firstGeneration == 0 {
 		except = q.lookUp("merge-base", cmp.Or(q.commitOf("HEAD"), head), head)
@@ -271,7 +273,8 @@ var errPrerequisiteDropped = errors.New("builds on a done item that the branch h
 // checkPrerequisites returns an error if the item depends on a dropped item, directly or through other done items. The
 // item then waits until a person has the dropped one done again, or accepts its loss.
 func (a *attempt) checkPrerequisites(ctx context.Context, item *boardpb.Lease, v view) error {
-	if a.landingStart, a.hasPrerequisites = v.tip.Start, len(item.Needs)+len(item.After) > 0; !a.hasPrerequisites || a.lacksNothing.Load() == v.tip.Start {
+	a.landingStart, a.hasPrerequisites = v.tip.Start, len(item.Needs)+len(item.After) > 0
+	if !a.hasPrerequisites || a.lacksNothing.Load() == v.tip.Start {
 		return nil
 	}
 	base, err := a.readBaseline(ctx, v)

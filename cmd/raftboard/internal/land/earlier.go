@@ -98,7 +98,8 @@ func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
 		a.note.From, delay, problem = nil, time.Second, fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
 	}
 	// If the finished work was given up and the item allows only one attempt, the item fails: its command must not run a second time.
-	if a.reportStage(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" {
+	a.reportStage(ctx, landnote.HeldUp, problem)
+	if a.note.From == nil && once && work.FinishedFor != "" {
 		return problem
 	}
 	return client.RetryAfter(delay, fmt.Errorf("%w: %w", ErrCannotStart, problem))

@@ -33,7 +33,8 @@ func (a *attempt) secure(ctx context.Context) error {
 	if err == nil {
 		err = a.pushFinished(ctx)
 	}
-	if a.secured = err == nil; a.secured {
+	a.secured = err == nil
+	if a.secured {
 		a.note.Stage, a.note.Problem = landnote.Waiting, ""
 		return a.resumeReview(ctx, a.note.Next)
 	}
@@ -52,7 +53,8 @@ func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
 
 func (a *attempt) pushFinished(ctx context.Context) error {
 	t := a.tree
-	if a.note.Commit, a.note.Ref, a.note.OnlyOn = t.Commit, t.Ref, client.ThisProcess().Host; a.clone.remote == "" {
+	a.note.Commit, a.note.Ref, a.note.OnlyOn = t.Commit, t.Ref, client.ThisProcess().Host
+	if a.clone.remote == "" {
 		return nil
 	}
 	there, err := t.isShared(ctx)
@@ -65,7 +67,8 @@ func (a *attempt) pushFinished(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a.note.OnlyOn, a.note.Next.Unpushed, t.shared = "", false, t.Commit; t.InUse {
+	a.note.OnlyOn, a.note.Next.Unpushed, t.shared = "", false, t.Commit
+	if t.InUse {
 		a.passingRefs[t.Ref] = true
 	}
 	return nil
@@ -81,7 +84,8 @@ func (a *attempt) offerFinished(ctx context.Context) error {
 	for !a.offered {
 		op := &boardpb.Complete{Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.done.Attachments}
 		err := a.retryOnBoard(ctx, func() error { return a.offer(ctx, op) })
-		if a.offered = err == nil; err != nil && !a.dropMissingCite(err) {
+		a.offered = err == nil
+		if err != nil && !a.dropMissingCite(err) {
 			return err
 		}
 	}

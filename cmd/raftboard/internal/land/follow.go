@@ -59,7 +59,8 @@ func (b *Branch) look(ctx context.Context) (view, error) {
 	// Look again before stopping, because a remote does not list its refs at one instant, and a shallow clone may not
 	// see how two commits are related.
 	if isStop(seen.err) && exists(filepath.Join(b.clone.shared, "shallow")) {
-		if seen.view, seen.err = b.lookOnce(ctx, "--deepen=256"); isStop(seen.err) {
+		seen.view, seen.err = b.lookOnce(ctx, "--deepen=256")
+		if isStop(seen.err) {
 			seen.view, seen.err = b.lookOnce(ctx, wholeHistory)
 		}
 	} else if isStop(seen.err) {
@@ -83,7 +84,8 @@ func (b *Branch) lookOnce(ctx context.Context, fetchOptions ...string) (v view, 
 	if v, err = b.fetchView(ctx, fetchOptions...); err != nil {
 		return v, err
 	}
-	if v.tip = t; v.head != "" && t.Commit != "" {
+	v.tip = t
+	if v.head != "" && t.Commit != "" {
 		if v.holdsTip, err = b.clone.contains(ctx, v.head, t.Commit); err != nil {
 			return v, err
 		}
@@ -91,7 +93,8 @@ func (b *Branch) lookOnce(ctx context.Context, fetchOptions ...string) (v view, 
 	if err := b.judge(ctx, v); err != nil {
 		return v, err
 	}
-	if b.followed = t; v.holdsTip {
+	b.followed = t
+	if v.holdsTip {
 		b.onBranch.Store(t.Commit)
 	}
 	return v, nil
@@ -111,7 +114,8 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 		return v, fmt.Errorf("cannot fetch from %s: %w", b.clone.remoteName(), err)
 	}
 	v.refs, err = b.clone.localRefs(ctx, here)
-	if v.head = v.refs["head"]; err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
+	v.head = v.refs["head"]
+	if err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
 		if dir, err := b.checkedOutIn(ctx); err != nil || isTree(dir) {
 			// A command has the branch checked out in its work tree. Its commits there must not be taken for a person's pushes.
 			return v, cmp.Or(err, errCheckedOut)
@@ -187,7 +191,8 @@ func (b *Branch) stop(v view, cause string) *StoppedError {
 	if v.head == "" {
 		next = "To begin the branch again at a clone's HEAD, run this there: "
 	}
-	if next += b.ResumeHint; cause == wasRestored {
+	next += b.ResumeHint
+	if cause == wasRestored {
 		next = "If the branch has items that the board would run again, add --mark-done to the following command. " + next
 	}
 	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next, id: string(v.tip.stored) + v.head}

@@ -44,7 +44,8 @@ func (a *attempt) blameCommit(ctx context.Context, d draft, failure error) error
 	if refusal == nil && untried == nil {
 		return mendable{failure}
 	}
-	if t.Refused = true; len(d.messages) > 0 {
+	t.Refused = true
+	if len(d.messages) > 0 {
 		t.message = message(a.id, d.messages...)
 	}
 	if untried != nil {

@@ -18,7 +18,8 @@ func (g git) inquire(ctx context.Context) *inquiry { return &inquiry{git: g, ctx
 // run returns a command's output.
 func (q *inquiry) run(args ...string) (out string) {
 	if q.err == nil {
-		if out, q.err = q.git.run(q.ctx, args...); q.err == nil {
+		out, q.err = q.git.run(q.ctx, args...)
+		if q.err == nil {
 			return out
 		}
 	}
@@ -28,7 +29,8 @@ func (q *inquiry) run(args ...string) (out string) {
 // lookUp is like run, but treats the exit status 1 as an empty answer, and not as an error.
 func (q *inquiry) lookUp(args ...string) (out string) {
 	if q.err == nil {
-		if out = q.run(args...); statusOf(q.err) == 1 {
+		out = q.run(args...)
+		if statusOf(q.err) == 1 {
 			q.err = nil
 		}
 	}

@@ -95,7 +95,8 @@ func (a *attempt) tryToLand(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case c.failure != nil:
-		if a.candidate = (candidate{}); is[checkFailed](c.failure) {
+		a.candidate = (candidate{})
+		if is[checkFailed](c.failure) {
 			return a.blameCheck(ctx, c)
 		}
 		return c.failure
@@ -107,7 +108,8 @@ func (a *attempt) tryToLand(ctx context.Context) (err error) {
 }
 
 func (a *attempt) leaveLine(ctx context.Context) {
-	if a.note.Proposed, a.note.Aside = "", false; a.lock != nil {
+	a.note.Proposed, a.note.Aside = "", false
+	if a.lock != nil {
 		_ = a.lock.Unlock(ctx) // if this fails, the lock expires
 	}
 }
@@ -195,7 +197,8 @@ func (a *attempt) sweepIfLeftOver(v view) {
 // ahead is the commit of the predecessor in the line, or the tip. If that changes during the check, the candidate stays
 // empty.
 func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
-	if a.candidate, a.note.Proposed, a.note.Aside = (candidate{}), "", false; a.inTrain() {
+	a.candidate, a.note.Proposed, a.note.Aside = (candidate{}), "", false
+	if a.inTrain() {
 		a.reportStage(ctx, landnote.Waiting, nil)
 	}
 	commit, err := a.rebase(ctx, base)

@@ -184,7 +184,8 @@ func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key 
 	}
 	note := landnote.Note{Branch: b.Name, Stage: landnote.Unchanged, Commit: s.commits[key]}
 	if note.Commit != "" {
-		if note.Stage, err = landnote.Landed, b.describe(ctx, &note, note.Commit); err != nil {
+		note.Stage, err = landnote.Landed, b.describe(ctx, &note, note.Commit)
+		if err != nil {
 			return err
 		}
 	}

@@ -74,7 +74,8 @@ func (t *tree) noteEarlierMerge(ctx context.Context) error {
 	for _, parent := range m.parents {
 		theirs := patchLines(q, "diff-tree", cmp.Or(q.lookUp("merge-base", t.Start, parent), t.Start), parent)
 		for name, lines := range patchLines(q, "diff-index", "--cached", t.Start) {
-			if m.brought[name] = common(lines, theirs[name]); theirs[name] == nil {
+			m.brought[name] = common(lines, theirs[name])
+			if theirs[name] == nil {
 				delete(m.brought, name)
 			} else if len(m.brought[name]) == 0 { // the resolution of a conflict has rewritten them
 				m.brought[name] = without(lines, nil)

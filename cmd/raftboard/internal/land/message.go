@@ -35,7 +35,8 @@ func titleOf(input []byte) string {
 
 // fillTemplate shortens the title so that the subject has at most 72 characters, if the template leaves room.
 func fillTemplate(template, key, title string) string {
-	if title = plainText(title); template == "" {
+	title = plainText(title)
+	if template == "" {
 		return cut(title, 72)
 	}
 	fill := func(title string) string {

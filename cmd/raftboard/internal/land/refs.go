@@ -70,7 +70,8 @@ func parseAttemptRef(ref string) (kind string, id attemptID) {
 		return "", id
 	}
 	id.Key = strings.NewReplacer(",", ".", "+", "").Replace(parts[2])
-	if id.Generation, _ = strconv.ParseUint(parts[3], 10, 64); state.CheckKey(id.Key) != "" {
+	id.Generation, _ = strconv.ParseUint(parts[3], 10, 64)
+	if state.CheckKey(id.Key) != "" {
 		return "", attemptID{}
 	}
 	return parts[1], id

@@ -36,7 +36,8 @@ func (c *clone) remoteRefs(ctx context.Context, prefix string) (map[string]strin
 // pushFrom pushes, and runs the pre-push hook in the directory of g. It returns the reason for each ref that was
 // rejected.
 func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected map[string]string, err error) {
-	if g.silence = transferSilence; c.hasPushHook() && !slices.Contains(args, "--no-verify") {
+	g.silence = transferSilence
+	if c.hasPushHook() && !slices.Contains(args, "--no-verify") {
 		g.silence = hookSilence
 	}
 	// The clone pushes to itself. Git must refuse a branch that is checked out, whatever the user has configured, or the push could
@@ -54,7 +55,8 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 		switch fields := strings.Split(strings.TrimSpace(line), "\t"); {
 		case len(fields) == 3 && fields[0] == "!":
 			_, ref, _ := strings.Cut(fields[1], ":")
-			if rejected[ref] = fields[2]; !strings.Contains(failed.said, fields[2]) {
+			rejected[ref] = fields[2]
+			if !strings.Contains(failed.said, fields[2]) {
 				failed.said += " | " + fields[2]
 			}
 		case len(fields) == 1 && fields[0] != "Done" && !strings.HasPrefix(line, "To "): // the hook's output

@@ -25,7 +25,8 @@ func (b *Branch) describe(ctx context.Context, note *landnote.Note, commit strin
 	note.Files, note.FilesChanged = nil, uint32(len(changes))
 	size := 0
 	for _, c := range changes[:min(len(changes), maxFiles)] {
-		if size += len(asJSON(c.path)); size <= maxFileBytes {
+		size += len(asJSON(c.path))
+		if size <= maxFileBytes {
 			note.Files = append(note.Files, c.path)
 		}
 	}
@@ -130,7 +131,8 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	if err == nil && !there {
 		err = b.sideHooks.run(func() error { return t.pushSaved(pushing) })
 	}
-	if note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""; note.Next != nil {
+	note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""
+	if note.Next != nil {
 		note.Next.Commit, note.Next.Ref, note.Next.Unpushed = t.Commit, t.Ref, err != nil
 	}
 	if err != nil {
@@ -187,7 +189,8 @@ func (b *Branch) rescue(ctx context.Context, t *tree) error {
 		if item.Lease != nil && !t.Attempt.completed(item.Lease) {
 			last := t.Attempt.noteIn(item.Review)
 			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: last.From, Next: last.Next, Ignored: last.Ignored}
-			if b.share(ctx, t, &note); !t.Attempt.holds(item.Lease) {
+			b.share(ctx, t, &note)
+			if !t.Attempt.holds(item.Lease) {
 				_ = b.storeNote(ctx, t.Attempt, note) // the board refuses this under another worker's name, but the attempt's first note has the ref too
 			}
 		}

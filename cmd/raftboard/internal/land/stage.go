@@ -108,7 +108,8 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 			work = append(work, change{c.path, c.before, wanted})
 		}
 	}
-	if found, err = entries.Len() > 0, cmp.Or(err, q.err); found && err == nil {
+	found, err = entries.Len() > 0, cmp.Or(err, q.err)
+	if found && err == nil {
 		err = t.git.reading(entries.String()).do(ctx, "update-index", "-z", "--index-info")
 	}
 	return work, found, err

@@ -118,14 +118,16 @@ func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base ba
 	if err != nil {
 		return fmt.Errorf("cannot push refs below refs/raftboard/ to %s: %w", c.remoteName(), err)
 	}
-	switch v, err = b.fetchView(ctx); {
+	v, err = b.fetchView(ctx)
+	switch {
 	case err != nil:
 	case v.refs[startRefs+start] == "":
 		err = exitcode.Usagef("use a remote whose URLs for fetch and push lead to one repository", "%s does not show the ref that was pushed to it", c.remoteName())
 	case v.head == "":
 		err = exitcode.Usagef("name a branch that you may push to", "cannot make the branch %s: %v", b.Name, notMade)
 	default:
-		if base.Start = start; base.WallMs == 0 {
+		base.Start = start
+		if base.WallMs == 0 {
 			base.Commit, base.WallMs = v.head, now.Wall.UnixMilli()
 		} else if base.Dropped {
 			base.Drops = append(base.Drops[max(0, len(base.Drops)-maxDrops):], now.Wall.UnixMilli())

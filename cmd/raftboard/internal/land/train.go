@@ -60,7 +60,8 @@ func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts 
 func (b *Branch) locksWithin(ctx context.Context, dir string, paths ...string) (locks []*boardpb.PathLock, err error) {
 	for q := (&wirepb.LocksQuery{Paths: paths}); ; {
 		page, _, err := b.Board.Locks(ctx, q, client.ReadOptions{})
-		if locks, q.After = append(locks, page.GetLocks()...), page.GetNext(); q.After == "" {
+		locks, q.After = append(locks, page.GetLocks()...), page.GetNext()
+		if q.After == "" {
 			slices.SortFunc(locks, func(x, y *boardpb.PathLock) int { return cmp.Compare(x.Generation, y.Generation) })
 			return slices.DeleteFunc(locks, func(l *boardpb.PathLock) bool { return !isWithin(l.Path, dir) }), err
 		}

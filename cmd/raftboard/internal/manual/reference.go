@@ -37,7 +37,8 @@ func Reference(root *cobra.Command) string {
 	var shared []flagHelp
 	for _, c := range commands {
 		for _, f := range describeFlags(c.NonInheritedFlags()) {
-			if r.uses[f]++; r.uses[f] == sharedBy {
+			r.uses[f]++
+			if r.uses[f] == sharedBy {
 				shared = append(shared, f)
 			}
 		}

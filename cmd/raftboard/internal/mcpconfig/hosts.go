@@ -103,7 +103,8 @@ type Server struct {
 // its name.
 func (s Server) headers(reference string) map[string]string {
 	headers := map[string]string{}
-	if maps.Copy(headers, s.Headers); s.Token {
+	maps.Copy(headers, s.Headers)
+	if s.Token {
 		headers["Authorization"] = "Bearer " + fmt.Sprintf(reference, tokenVariable)
 	}
 	return headers
@@ -130,7 +131,8 @@ func codexEntry(s Server) object {
 		entry["command"], entry["args"], entry["env_vars"] = s.Command[0], s.Command[1:], bridgeVariables()
 		return entry
 	}
-	if entry["url"], entry["http_headers"] = s.URL, s.Headers; s.Token {
+	entry["url"], entry["http_headers"] = s.URL, s.Headers
+	if s.Token {
 		entry["bearer_token_env_var"] = tokenVariable
 	}
 	return entry

@@ -163,7 +163,8 @@ func tomlStatements(text string) (statements []tomlStatement) {
 		var key []string
 		span := node.Raw
 		for parts := node.Key(); parts.Next(); {
-			if key = append(key, string(parts.Node().Data)); node.Kind != unstable.KeyValue {
+			key = append(key, string(parts.Node().Data))
+			if node.Kind != unstable.KeyValue {
 				span = parts.Node().Raw
 			}
 		}

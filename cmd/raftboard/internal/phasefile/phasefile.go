@@ -97,7 +97,8 @@ func (p *parser) typeOf(n *yaml.Node) (name string) {
 		return n.Value
 	}
 	for field, value := range p.members(n, "an expected key", state.MaxPhaseList) {
-		if name = value.Value; field.Value != "type" {
+		name = value.Value
+		if field.Value != "type" {
 			p.skip(field, "", "type")
 		}
 	}
@@ -142,7 +143,8 @@ func (p *parser) decode(n *yaml.Node, into any, rule string) {
 // skip passes over a field that is no part of a definition. It records an error unless stateFields lists the field. expected names the
 // valid fields for that error.
 func (p *parser) skip(field *yaml.Node, stateFields, expected string) {
-	if p.HasState = true; !slices.Contains(strings.Fields(stateFields), field.Value) {
+	p.HasState = true
+	if !slices.Contains(strings.Fields(stateFields), field.Value) {
 		p.fail(field, "unknown field %q; expected %s", field.Value, expected)
 	}
 }
@@ -182,7 +184,8 @@ func (f File) Ordered(existing []*boardpb.Phase) (ordered []*boardpb.PhaseSpec, 
 				return err
 			}
 		}
-		if done[id] = true; specs[id] != nil {
+		done[id] = true
+		if specs[id] != nil {
 			ordered = append(ordered, specs[id])
 		}
 		return nil

@@ -98,7 +98,8 @@ func (a *app) allPhases(ctx context.Context, b *client.Board, rev uint64) (phase
 		for _, row := range page.GetPhases() {
 			phases = append(phases, row.GetPhase())
 		}
-		if after, rev = page.GetNext(), read.Rev; after == "" {
+		after, rev = page.GetNext(), read.Rev
+		if after == "" {
 			return phases, rev, nil
 		}
 	}

@@ -45,7 +45,8 @@ func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err er
 	return sync.OnceFunc(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.own[pid]--; r.own[pid] == 0 {
+		r.own[pid]--
+		if r.own[pid] == 0 {
 			delete(r.own, pid)
 		}
 		r.changed.Broadcast()

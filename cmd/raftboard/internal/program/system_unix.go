@@ -14,7 +14,8 @@ func Find(argv ...string) (path string, err error) { return exec.LookPath(argv[0
 func Target(path string) string { return path }
 
 func prepare(cmd *exec.Cmd) (err error) {
-	if cmd.Path = cmd.Args[0]; !strings.Contains(cmd.Path, "/") {
+	cmd.Path = cmd.Args[0]
+	if !strings.Contains(cmd.Path, "/") {
 		cmd.Path, err = exec.LookPath(cmd.Path)
 	}
 	return err

@@ -59,7 +59,8 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	if given {
 		_ = os.Unsetenv("RAFTBOARD_JOIN") // hooks would inherit it; this cannot fail for a plain name
 	}
-	if f.managed = cfg.ManagesCertificates(); !f.managed {
+	f.managed = cfg.ManagesCertificates()
+	if !f.managed {
 		return nil
 	}
 	if !f.given("grpc-addr") {

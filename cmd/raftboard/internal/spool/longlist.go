@@ -72,7 +72,8 @@ func (l *List) End() error {
 	case !l.begun:
 		text = l.openingJSON()
 	}
-	if text = append(text, ']'); l.name == "" {
+	text = append(text, ']')
+	if l.name == "" {
 		text = append(text, '\n')
 	}
 	return l.document.write(l.to, text)

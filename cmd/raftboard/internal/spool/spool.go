@@ -78,7 +78,8 @@ func (s *Spool) addPage() {
 	var spare []byte
 	for len(s.pages) > 0 && s.size >= int64(s.Memory) && !s.noDisk {
 		if err := s.store(s.pages[0]); err != nil {
-			if s.noDisk = true; s.NoDisk != nil {
+			s.noDisk = true
+			if s.NoDisk != nil {
 				s.NoDisk(err)
 			}
 			break

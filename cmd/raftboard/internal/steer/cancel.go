@@ -71,7 +71,8 @@ func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total
 	if max(total.Changed, counts.GetCancelled())+counts.GetBlocked() <= maxCounted {
 		trial := s.Selection
 		// After a real cancel, the selected items have the status cancelled, so the trial must select that status.
-		if trial.DryRun = true; !s.DryRun {
+		trial.DryRun = true
+		if !s.DryRun {
 			trial.Statuses = statuses{cancelled}
 		}
 		if found, err := b.Cancel(ctx, trial, client.CancelOptions{Dependents: true}); err == nil {

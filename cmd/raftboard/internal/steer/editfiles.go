@@ -54,7 +54,8 @@ func (a *app) keptFiles(ctx context.Context, b *client.Board, write transfer.Wri
 	}
 	// The row of the item's own input, if there is one, comes first. The other rows hold the files of its prerequisites.
 	if rows := answer.GetRows(); len(rows) > 0 && rows[0].Prerequisite == "" {
-		if kept = rows[0].Attachments; rows[0].Withheld {
+		kept = rows[0].Attachments
+		if rows[0].Withheld {
 			return nil, cli.Refusal(boardpb.Code_CODE_FORBIDDEN, "your token does not reach the files of "+write.Key+", so the edit would drop them",
 				"use a token that reaches the item's cause")
 		}

@@ -60,7 +60,8 @@ func failedWith(ctx context.Context, b *client.Board, items client.Selection, id
 			places[row.GetLease().GetLease().GetKey()] = row.GetLease().GetLease().GetPostedPos()
 		}
 		items.UpToRev = cmp.Or(items.UpToRev, read.Rev) // an item that fails again meanwhile may have another reason
-		if query.After = page.GetNext(); query.After == "" {
+		query.After = page.GetNext()
+		if query.After == "" {
 			items.Pattern, items.Keys = "", slices.SortedFunc(maps.Keys(places), func(x, y string) int { return cmp.Or(cmp.Compare(places[x], places[y]), cmp.Compare(x, y)) })
 			return items, err
 		}

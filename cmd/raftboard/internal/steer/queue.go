@@ -266,7 +266,8 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 	})
 	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {
 		on, err := strconv.ParseBool(text)
-		if fair = &on; err != nil {
+		fair = &on
+		if err != nil {
 			return errors.New("write --fair or --fair=false")
 		}
 		return nil

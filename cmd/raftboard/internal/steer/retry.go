@@ -74,7 +74,8 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also redo the done and running items that used a result which is or was sent back")
 	c.Flags().BoolVar(&opts.ForgetSteps, "forget-steps", false, "drop the stored steps of the items; without --status, also of those that wait in the queue")
 	c.Flags().Func("failure", "retry only the group with this `id`, which raftboard failures shows", func(id string) error {
-		if failure = id; id == "" { // an empty variable must not widen the selection
+		failure = id
+		if id == "" { // an empty variable must not widen the selection
 			return errors.New("give the id of a group")
 		}
 		return nil

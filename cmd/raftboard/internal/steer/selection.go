@@ -60,7 +60,8 @@ func (a *app) itemCommand(v cli.Verb, act action, prepare func() error) *cobra.C
 	v.Run = func(ctx context.Context, args []string) (err error) {
 		// Elsewhere a final slash means everything below it. Here it is refused, because claims/$NAME with an empty variable must change
 		// nothing.
-		if s.Pattern = args[0]; strings.HasSuffix(s.Pattern, "/") {
+		s.Pattern = args[0]
+		if strings.HasSuffix(s.Pattern, "/") {
 			return cli.Refusal(boardpb.Code_CODE_BAD_KEY, fmt.Sprintf("%q ends with a slash, so it is neither a key nor a pattern", s.Pattern),
 				a.console.Hint("for everything below it, write {word $pattern}", cli.AsPattern(s.Pattern)))
 		}

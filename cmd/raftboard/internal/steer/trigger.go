@@ -140,7 +140,8 @@ func (a *app) sendTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb
 
 func (a *app) printTriggerChange(name string, r *boardpb.Result, text, warning string) error {
 	o := jsonform.TriggerChanged(name, r)
-	if o.AddSet("warning", warning); warning != "" {
+	o.AddSet("warning", warning)
+	if warning != "" {
 		defer a.console.Warn("warning: %s", warning)
 	}
 	return a.console.Out.Print(render.View{Text: text, Names: []string{name}, Object: render.From(o)})

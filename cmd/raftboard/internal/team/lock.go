@@ -63,7 +63,8 @@ raftboard unlock docs`,
 		Run: func(ctx context.Context, args []string) error {
 			var argv []string
 			if dash := c.ArgsLenAtDash(); dash >= 0 {
-				if args, argv = args[:dash], args[dash:]; len(args) == 0 || len(argv) == 0 {
+				args, argv = args[:dash], args[dash:]
+				if len(args) == 0 || len(argv) == 0 {
 					return exitcode.Usagef(a.console.Hint("{lock PATH -- CMD}"), "lock needs a PATH before --, and a command after it")
 				}
 			}

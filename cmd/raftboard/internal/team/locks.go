@@ -90,7 +90,8 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 		empty = "no such locks"
 	}
 	if f.check {
-		if q.ExceptLoop, empty = a.g.Loop, ""; a.g.Loop == "" {
+		q.ExceptLoop, empty = a.g.Loop, ""
+		if a.g.Loop == "" {
 			if q.ExceptHolder, err = a.remote.Me(ctx); err != nil {
 				return err
 			}
@@ -146,7 +147,8 @@ func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wir
 			}
 			all.Locks, all.Waiting = unseen(all.Locks, page.GetLocks()), unseen(all.Waiting, page.GetWaiting())
 			rev, found = max(rev, read.Rev), found+len(page.GetLocks())
-			if q.After = page.GetNext(); q.After == "" {
+			q.After = page.GetNext()
+			if q.After == "" {
 				break
 			}
 		}

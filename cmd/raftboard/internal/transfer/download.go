@@ -24,7 +24,8 @@ import (
 // the download.
 func DownloadFlag(flags *pflag.FlagSet, dir *string, usage string) {
 	flags.Func("download", usage, func(text string) error {
-		if *dir = text; text == "" {
+		*dir = text
+		if text == "" {
 			return errors.New("name a directory, such as . for the current one")
 		}
 		return nil

@@ -88,7 +88,8 @@ func walkApart(paths []string) ([][]File, error) {
 		}
 		walked = append(walked, found)
 		for _, f := range found {
-			if dirOf[f.Name] = cmp.Or(dirOf[f.Name], dir); dirOf[f.Name] != dir {
+			dirOf[f.Name] = cmp.Or(dirOf[f.Name], dir)
+			if dirOf[f.Name] != dir {
 				common[base] = dir
 			}
 		}

@@ -27,7 +27,8 @@ type meter struct {
 func (m *meter) expect(size uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.files, m.total = m.files+1, m.total+int64(size); m.line == nil {
+	m.files, m.total = m.files+1, m.total+int64(size)
+	if m.line == nil {
 		m.line = m.console.NewProgressLine()
 		m.line.LogEvery = 10 * time.Second
 	}

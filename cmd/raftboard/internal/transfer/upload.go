@@ -126,7 +126,8 @@ func (u *Uploader) Add(files []File, onlyHash bool) (uploads []*Upload) {
 		id := uploadID{f, onlyHash}
 		if u.known[id] == nil {
 			u.known[id] = &Upload{uploadID: id, done: make(chan struct{})}
-			if u.queue = append(u.queue, u.known[id]); !onlyHash {
+			u.queue = append(u.queue, u.known[id])
+			if !onlyHash {
 				u.expect(f.Size)
 			}
 		}
@@ -140,7 +141,8 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := concurrent.Start(func() error {
 		group, healthy := errgroup.WithContext(ctx)
-		if group.SetLimit(AtOnce); u.tight {
+		group.SetLimit(AtOnce)
+		if u.tight {
 			group.SetLimit(1)
 		}
 		for n, one := range u.queue {
@@ -148,7 +150,8 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 			if u.refused.Swap(false) {
 				_, _ = Await(u.queue[:n])
 			}
-			if one.err = context.Cause(healthy); one.err != nil {
+			one.err = context.Cause(healthy)
+			if one.err != nil {
 				close(one.done)
 				continue
 			}
@@ -223,7 +226,8 @@ func Arrived(uploads []*Upload) bool {
 // Await returns what a write needs in order to attach the files.
 func Await(uploads []*Upload) (stored []*boardpb.Attachment, err error) {
 	for _, one := range uploads {
-		if <-one.done; one.err != nil {
+		<-one.done
+		if one.err != nil {
 			return nil, one.err
 		}
 		stored = append(stored, one.stored)

@@ -183,14 +183,16 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 					continue
 				}
 				counts[row.GetLease().Status().Word()]++
-				if more = len(rows) == int(f.limit); more {
+				more = len(rows) == int(f.limit)
+				if more {
 					continue
 				}
 				rows = append(rows, row)
 				view.Names = append(view.Names, row.GetLease().GetKey())
 				view.Table.Rows = append(view.Table.Rows, ClaimRow(row, read.TMs))
 			}
-			if q.After = answer.GetNext(); q.After == "" {
+			q.After = answer.GetNext()
+			if q.After == "" {
 				break
 			}
 		}

@@ -43,7 +43,8 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
 	}
-	if write.Lease = (&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}); inJob {
+	write.Lease = (&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation})
+	if inJob {
 		if write.Patience, err = a.patienceFor(ctx, op.Key); err != nil {
 			return a.leaveToWorker(op, paths, err)
 		}

@@ -33,7 +33,8 @@ type jobFiles struct {
 
 func (f jobFiles) warn(format string, args ...any) {
 	text := "warning: " + fmt.Sprintf(format, args...)
-	if f.show(text); !f.noLogs {
+	f.show(text)
+	if !f.noLogs {
 		_, _ = fmt.Fprintln(f.lease.Stderr(), "raftboard:", text) // it cannot fail
 	}
 }

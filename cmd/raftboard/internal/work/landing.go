@@ -32,7 +32,8 @@ the items that build on a dropped one wait until you retry that one, or give --a
 		Args:    cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			// --mark-done and --accept-dropped imply --resume.
-			switch resume = resume || may.MarkDone || may.AcceptDropped; {
+			resume = resume || may.MarkDone || may.AcceptDropped
+			switch {
 			case resume && forget:
 				return exitcode.Usagef("leave out one of them", "--resume and --forget exclude each other")
 			case may.Force && !resume && !forget:
@@ -99,7 +100,8 @@ func (a *app) printLanding(branch, did string, may land.Decisions, s land.State)
 		}
 	}
 	if keys := s.OnlyOnBranch; len(keys) > 0 {
-		if details = append(details, "on the branch, but not done on the board: "+strings.Join(keys, " ")); status == "stopped" {
+		details = append(details, "on the branch, but not done on the board: "+strings.Join(keys, " "))
+		if status == "stopped" {
 			details = append(details, a.console.Hint("  to mark only one as done: {run --claim $key --wait 1m} -- true", keys[0]))
 		}
 	}

@@ -339,7 +339,8 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	}
 	// The lease was already over: either it was lost, or the command ended it itself.
 	if r == nil && err == nil {
-		if err = a.leaseLost(lease, fate); outcome != client.AttemptLost && endedItself(ctx, lease) {
+		err = a.leaseLost(lease, fate)
+		if outcome != client.AttemptLost && endedItself(ctx, lease) {
 			err = &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),
 				Hint: "with --require-finish, run exits with 0 if the command completes its item"}
 		}

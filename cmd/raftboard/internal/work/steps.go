@@ -138,7 +138,8 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	if wasStopped := err != nil && ctx.Err() != nil; !wasStopped {
 		dropPending()
 	}
-	if stopNotice(); errors.Is(err, errChangedFiles) {
+	stopNotice()
+	if errors.Is(err, errChangedFiles) {
 		a.console.Warn("the step %s %v", name, err)
 		value, err = output, nil
 	}
@@ -222,7 +223,8 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 type stepOutput []byte
 
 func (o *stepOutput) Write(p []byte) (int, error) {
-	if *o = append(*o, p...); len(*o) > state.MaxValueBytes {
+	*o = append(*o, p...)
+	if len(*o) > state.MaxValueBytes {
 		return 0, errUnfitOutput
 	}
 	return len(p), nil

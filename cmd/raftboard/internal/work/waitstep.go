@@ -165,7 +165,8 @@ func (w *stepWait) readKeys(more []string) (keys []string, _ error) {
 func (w *stepWait) closeGate(ctx context.Context) (err error) {
 	// The gate consists of files in the job's directory. If the worker does not share that, there is no gate, and openGate
 	// does nothing.
-	if w.openGate = func() {}; !workerReadsNotes() {
+	w.openGate = func() {}
+	if !workerReadsNotes() {
 		w.console.Warn("warning: this wait does not let running steps and posts finish, because it cannot write beside $RAFTBOARD_IN")
 		return nil
 	}

@@ -168,7 +168,8 @@ func (a *app) mentionFiles(ctx context.Context, b *client.Board, grant *boardpb.
 				a.console.Suggest("to fetch $files: {get $ref --download .}", transfer.Text(row.Attachments), row.Ref)
 			}
 		}
-		if query.After = answer.GetNext(); query.After == "" {
+		query.After = answer.GetNext()
+		if query.After == "" {
 			return
 		}
 	}
@@ -209,7 +210,8 @@ func claimedText(r *boardpb.Result) string {
 		text += "\nwarning: " + warning
 	}
 	for _, need := range r.GetNeeds() {
-		switch text += "\nneeds: " + need.GetKey(); {
+		text += "\nneeds: " + need.GetKey()
+		switch {
 		case need.GetPurged():
 			text += ", purged"
 		case need.GetResultRef() == "":

@@ -105,7 +105,8 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	var keys []string
 	for i := range results {
 		if item := &results[i]; item.Err == nil {
-			if item.Err = w.writeItem(running, &lines, dirs, item.Lease); item.Err == nil {
+			item.Err = w.writeItem(running, &lines, dirs, item.Lease)
+			if item.Err == nil {
 				given, keys = append(given, item), append(keys, item.Lease.Key())
 			}
 		}
@@ -193,7 +194,8 @@ func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context
 				stop(client.ErrAborted)
 			case <-ctx.Done():
 			}
-			if release(); ctx.Err() != nil {
+			release()
+			if ctx.Err() != nil {
 				return
 			}
 		}

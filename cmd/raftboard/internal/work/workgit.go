@@ -131,7 +131,8 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 		Files: func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error) {
 			// Files is called for work that counts as a success, so forget the command's error. If the command has called
 			// "raftboard complete", the board holds that result as an offer, whose files are uploaded already.
-			if ending = nil; offer != nil {
+			ending = nil
+			if offer != nil {
 				files.checkAttached(offer.Attachments)
 				return offer.Attachments, nil
 			}

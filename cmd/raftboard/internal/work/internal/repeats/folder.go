@@ -69,7 +69,8 @@ func (j *Job) Filter(show func(lines []byte)) func(lines []byte) {
 		defer j.folder.mu.Unlock()
 		j.show, j.held = show, append(j.held, lines...)
 		for line := range bytes.Lines(lines) {
-			if j.compared++; j.compared > maxJobLines || j.folder.learn(Text{string(line), j.names}) {
+			j.compared++
+			if j.compared > maxJobLines || j.folder.learn(Text{string(line), j.names}) {
 				j.hadNews = true
 			}
 		}
