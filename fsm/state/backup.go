@@ -135,9 +135,9 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if key := cmp.Or(r.GetJobWait().GetKey(), r.GetAwaited().GetKey()); key != "" {
 		return nil, fmt.Errorf("board %s has a job with waits or children (%s)", r.Board, key)
 	}
-	// A follow-up is a record of unfinished work. The kinds after stepsLeft serve the waits of jobs. A board with such waits
+	// A follow-up is a record of unfinished work. The kinds of level 6 serve the waits of jobs. A board with such waits
 	// cannot be converted (see above), so these follow-ups have nothing left to do.
-	if r.GetFollowUp().GetKind() > stepsLeft {
+	if isKindAboveLevel5(r.GetFollowUp().GetKind()) {
 		return nil, nil
 	}
 	r = without(b.level6, r)
@@ -192,8 +192,7 @@ func isLeftOutBelowLevel5(r *boardpb.SnapshotRecord) bool {
 	if isOfLineage || isOfQueue || isOfWorker {
 		return true
 	}
-	// The kinds of follow-up after triggersLeft, and triggers on stalls, are newer than level 4.
-	return r.GetFollowUp().GetKind() > triggersLeft || r.GetTrigger().GetEvent() == onStalled
+	return isKindAboveLevel4(r.GetFollowUp().GetKind()) || r.GetTrigger().GetEvent() == onStalled
 }
 
 func (b *olderBackup) convertItems(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {

@@ -47,6 +47,16 @@ const (
 	waitsLeft     = boardpb.FollowUp_KIND_JOB_WAITS
 )
 
+// isKindAboveLevel4 tells whether a kind of follow-up needs feature level 5 or higher. The kinds are numbered in the order of
+// their levels, and triggersLeft is the last one of level 4.
+func isKindAboveLevel4(kind boardpb.FollowUp_Kind) bool { return kind > triggersLeft }
+
+// isKindAboveLevel5 tells whether a kind of follow-up needs feature level 6 or higher. stepsLeft is the last one of level 5.
+func isKindAboveLevel5(kind boardpb.FollowUp_Kind) bool { return kind > stepsLeft }
+
+// advancesAlone tells whether a commit takes only one follow-up of a kind.
+func advancesAlone(kind boardpb.FollowUp_Kind) bool { return isKindAboveLevel4(kind) }
+
 // One commit advances many follow-ups, by a few items each. The follow-ups often touch the same items, and the commit then
 // stores each item only once.
 const (
@@ -141,41 +151,48 @@ func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
 // AdvanceFollowUps does some of the work of the board's follow-ups, and at least one item even if the work budget is spent. It
 // takes only follow-ups of one kind, the first in the table. The Txn must be new, and no cancel, retry or edit may be running.
 func (x *Txn) AdvanceFollowUps() {
-	var advancing []*boardpb.FollowUp
-	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
-		if len(advancing) > 0 && r.newest().Kind != advancing[0].Kind {
-			return false
-		}
-		if r.newest().Kind != triggersLeft { // package trigger advances that kind, after all others
-			advancing = append(advancing, r.newest())
-		}
-		// Of a kind that is numbered after triggersLeft, a commit takes only one follow-up.
-		return len(advancing) < followUpsPerCommit && r.newest().Kind <= triggersLeft
-	})
+	advancing := x.nextFollowUps()
 	x.settling = true
-	switch advancing[0].Kind {
+	first := advancing[0]
+	switch first.Kind {
 	case countLeft:
 		x.countGroups(advancing)
-		return
 	case outdatedLeft:
-		x.advanceOutdated(advancing[0])
-		return
+		x.advanceOutdated(first)
 	case stepsLeft:
-		x.dropSteps(advancing[0])
-		return
+		x.dropSteps(first)
 	case awaitedLeft:
-		x.tellWaitsFrom(advancing[0].Key, advancing[0].From)
-		return
+		x.tellWaitsFrom(first.Key, first.From)
 	case gatherLeft:
-		x.advanceGathering(advancing[0])
-		return
+		x.advanceGathering(first)
 	case waitsLeft:
-		x.dropWaits(advancing[0])
-		return
+		x.dropWaits(first)
 	case feederLeft:
-		x.advanceFeeder(advancing[0])
-		return
+		x.advanceFeeder(first)
+	default:
+		x.advanceTogether(advancing)
 	}
+}
+
+// nextFollowUps lists the follow-ups that the next commit advances. They are all of one kind.
+func (x *Txn) nextFollowUps() []*boardpb.FollowUp {
+	var next []*boardpb.FollowUp
+	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
+		f := r.newest()
+		if len(next) > 0 && f.Kind != next[0].Kind {
+			return false
+		}
+		if f.Kind != triggersLeft { // package trigger advances that kind, after all others
+			next = append(next, f)
+		}
+		return len(next) < followUpsPerCommit && !advancesAlone(f.Kind)
+	})
+	return next
+}
+
+// advanceTogether advances follow-ups of the kind unmetLeft, followersLeft, unlinkLeft or lostLeft, which often touch the same
+// items.
+func (x *Txn) advanceTogether(advancing []*boardpb.FollowUp) {
 	changed := leaseEdits{x: x, byKey: map[string]*boardpb.Lease{}}
 	// The follow-up that is farthest behind chooses the items, so that all of them work on the same items.
 	slices.SortStableFunc(advancing, func(a, b *boardpb.FollowUp) int {

@@ -16,44 +16,60 @@ type leaseSource func(key string) *boardpb.Lease
 // followVersions updates board.old and board.named after a key has changed from old to k. Either may be nil. The versions of a
 // key that has been appended to are in neither list.
 func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
-	// known is the newest version before the change. lostTombstone says that the last version dropped was the record of a delete.
-	known, lostTombstone := uint64(0), false
+	var newestBefore uint64
+	var lostTombstone bool
 	if old != nil && !old.HasAppended() {
-		known = old.newest().Version
-		gone := old.droppedIn(k)
-		if k.HasAppended() {
-			gone = old.versions // none of its versions may be given up any more
-		}
-		// The newest version of old had not been replaced, so it is in neither list.
-		for i, e := range gone[:min(len(gone), len(old.versions)-1)] {
-			r := replaced{old.versions[i+1].Rev, e.Version, b.keyRef(key)}
-			if !b.old.Delete(r) {
-				b.named.Delete(r)
-			}
-			lostTombstone = e.Deleted
-		}
+		newestBefore = old.newest().Version
+		lostTombstone = b.unlistDropped(key, old, k)
 	}
 	if k == nil || k.HasAppended() || !b.setLike(key) {
 		return
 	}
-	// Each iteration handles version i-1, which version i has replaced. The first two cases enter a newly replaced version.
-	for i := len(k.versions) - 1; i > 0; i-- {
-		b.meter.spend(1)
-		switch r := (replaced{k.versions[i].Rev, k.versions[i-1].Version, b.keyRef(key)}); {
-		case k.versions[i].Version > known && b.isNamed(key, k, i-1, lease):
-			b.named.Set(r)
-		case k.versions[i].Version > known:
-			b.old.Set(r)
-		case k.deleted() > known && b.named.Len() > 0: // the key was just deleted, so no earlier version stays named
-			b.refile(key, k, i-1, lease)
-		default:
-			i = 0 // ends the loop: the older versions are in the right list already
-		}
-	}
+	b.listReplaced(key, k, newestBefore, lease)
 	// An item of feature level 1 does not record its input, which counts as the first version after the last tombstone. With that
 	// tombstone dropped, the oldest version must be judged again.
 	if lostTombstone && len(k.versions) > 1 {
 		b.refile(key, k, 0, lease)
+	}
+}
+
+// unlistDropped takes the versions of old that k has dropped out of both lists, or all of them if k has been appended to. It tells
+// whether the last one taken out was a tombstone, the record of a delete.
+func (b *board) unlistDropped(key string, old, k *Key) (lostTombstone bool) {
+	gone := old.droppedIn(k)
+	if k.HasAppended() {
+		gone = old.versions // none of its versions may be given up any more
+	}
+	// The newest version of old had not been replaced, so it is in neither list.
+	gone = gone[:min(len(gone), len(old.versions)-1)]
+	for i, e := range gone {
+		r := replaced{old.versions[i+1].Rev, e.Version, b.keyRef(key)}
+		if !b.old.Delete(r) {
+			b.named.Delete(r)
+		}
+		lostTombstone = e.Deleted
+	}
+	return lostTombstone
+}
+
+// listReplaced enters each version of k that the change has replaced into the right list. newestBefore is the newest version
+// before the change.
+func (b *board) listReplaced(key string, k *Key, newestBefore uint64, lease leaseSource) {
+	for i := len(k.versions) - 2; i >= 0; i-- {
+		b.meter.spend(1)
+		successor := k.versions[i+1]
+		r := replaced{successor.Rev, k.versions[i].Version, b.keyRef(key)}
+		justReplaced := successor.Version > newestBefore
+		switch {
+		case justReplaced && b.isNamed(key, k, i, lease):
+			b.named.Set(r)
+		case justReplaced:
+			b.old.Set(r)
+		case k.deleted() > newestBefore && b.named.Len() > 0: // the key was just deleted, so no earlier version stays named
+			b.refile(key, k, i, lease)
+		default:
+			return // this version and the older ones are in the right list already
+		}
 	}
 }
 

@@ -174,34 +174,57 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 // firings. It does so at once, because they are few.
 func (x *Txn) passesOverAncestry(ref string) []userPass {
 	removed := !x.b.keeps(ref)
-	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
-		key, version := splitRef(strings.TrimPrefix(by, "kv:"))
-		// by is a result that was made from ref. If by has been removed, its own users are marked in turn. The revs must rise on
-		// the way, because an imported board may have a cycle. Otherwise, if ref has been removed and by is still the result of
-		// an unmarked item, that item is marked.
-		if e := x.HeaderAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() {
-			x.outdateVersion(by, x.b.ancestryOf(by).Rev)
-		} else if user := x.Lease(cmp.Or(e.GetForClaim().GetKey(), key)); removed && by == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
-			source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
-			x.markOutdated(user, source)
-		}
-	}}
+	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(result string) { x.outdateResultOf(ref, removed, result) }}
 	if !removed {
 		return []userPass{results}
 	}
+	x.outdateFiringsOf(ref)
+	// The inputs of the items that a trigger posted for ref cite it.
+	triggered := userPass{&x.b.citing, func(input string) { x.outdateIfTriggeredBy(ref, input) }}
+	return []userPass{results, triggered}
+}
+
+// outdateResultOf handles one result that was made from the outdated version ref. refRemoved says that ref has been removed.
+func (x *Txn) outdateResultOf(ref string, refRemoved bool, result string) {
+	key, version := splitRef(strings.TrimPrefix(result, "kv:"))
+	header := x.HeaderAt(key, version)
+	// If the result has been removed, its own users are marked in turn. The revs must rise on the way, because an imported board
+	// may have a cycle.
+	if header == nil && x.b.ancestryOf(result).Rev > x.b.ancestryOf(ref).GetRev() {
+		x.outdateVersion(result, x.b.ancestryOf(result).Rev)
+		return
+	}
+	// Otherwise, if ref has been removed and this is still the result of an unmarked item, that item is marked.
+	user := x.Lease(cmp.Or(header.GetForClaim().GetKey(), key))
+	if refRemoved && result == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
+		source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
+		x.markOutdated(user, source)
+	}
+}
+
+// outdateFiringsOf marks the firings of the version ref that have no mark yet.
+func (x *Txn) outdateFiringsOf(ref string) {
 	eachPair(&x.b.lineage.firings.pairs, ref+"\x00", func(_, key string) bool {
-		if f, _ := lookup(x, firingTable, key); f.GetLineage().GetCauseItem() != "" && !lineage.CauseIsOutdated(f.Lineage) {
+		f, _ := lookup(x, firingTable, key)
+		if hasUnmarkedCause(f.GetLineage()) {
 			x.outdateFiring(f)
 		}
 		return true
 	})
-	// The second pass marks the items that a trigger posted for ref. Their inputs cite it.
-	return []userPass{results, {&x.b.citing, func(by string) {
-		key, _ := splitRef(strings.TrimPrefix(by, "kv:"))
-		if v := x.Lease(key).GetLineage(); v.GetCauseItem() != "" && !lineage.CauseIsOutdated(v) && x.OriginOf(key).Cause == ref {
-			x.markOutdated(x.Lease(key), v.CauseItem)
-		}
-	}}}
+}
+
+// outdateIfTriggeredBy marks the item with this input, if a trigger posted it for the version ref and it has no mark yet.
+func (x *Txn) outdateIfTriggeredBy(ref, input string) {
+	key, _ := splitRef(strings.TrimPrefix(input, "kv:"))
+	v := x.Lease(key).GetLineage()
+	if hasUnmarkedCause(v) && x.OriginOf(key).Cause == ref {
+		x.markOutdated(x.Lease(key), v.CauseItem)
+	}
+}
+
+// hasUnmarkedCause tells whether a lineage, which may be nil, names an item as its cause and does not mark that cause as outdated.
+func hasUnmarkedCause(v *boardpb.Lineage) bool {
+	return v.GetCauseItem() != "" && !lineage.CauseIsOutdated(v)
 }
 
 // lacksOutdatedMark tells whether user has used a result of source, and is not marked as outdated yet. The parameter made is the

@@ -85,9 +85,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		if !IsPrerequisite(need, l) {
 			continue
 		}
-		// A need is unmet if it is not done. But if a follow-up has yet to tell l of the need's last change, l must count the
-		// need as it was before, because the follow-up will correct the count.
-		if isDone(need) == hasStaleCount(x.followUp(unmetLeft, key), l.Key) {
+		if countsAsUnmet(need, l.Key, x.followUp(unmetLeft, key)) {
 			unmet++
 		}
 		x.s.budget.Spend(budget.Change)
@@ -99,6 +97,17 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		x.PutLease(next)
 	}
 	return unmet
+}
+
+// countsAsUnmet tells whether a dependent must count a prerequisite in its field Unmet. f is the prerequisite's follow-up of the
+// kind unmetLeft, or nil.
+func countsAsUnmet(need *boardpb.Lease, dependent string, f *boardpb.FollowUp) bool {
+	if hasStaleCount(f, dependent) {
+		// f has yet to tell the dependent of the need's last change, and will correct the count then. Until then the need counts
+		// as it was before.
+		return isDone(need)
+	}
+	return !isDone(need)
 }
 
 // updateDependents tells the dependents of an item that it is done, or no longer done.
@@ -196,8 +205,8 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
-			// This is the same test as in addDependent.
-			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == hasStaleCount(f, key) {
+			f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey))
+			if countsAsUnmet(need, key, f) {
 				unmet[key]++
 			}
 		}

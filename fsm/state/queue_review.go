@@ -124,8 +124,8 @@ func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
 	}
 }
 
-// listedNotes returns the notes that v should keep: those of the ended attempts that l still lists, and that of the attempt with
-// the generation running.
+// listedNotes returns the notes that v should keep: those of the ended attempts that l still lists, and that of one more attempt.
+// The parameter running is the lease generation of that attempt, which may not have ended yet, or 0 for none.
 func listedNotes(v *boardpb.ItemReview, l *boardpb.Lease, running uint64) []*boardpb.ReviewNote {
 	return slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool {
 		return n.Generation != running && !listsAttempt(l, n.Generation)

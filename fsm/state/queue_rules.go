@@ -148,32 +148,42 @@ func (x *Txn) commitRules(at uint64) {
 		old, existed := ruleTable.on(b).get(ch.key)
 		x.s.followRate(b, old, ch.v)
 		b.budgets += len(ch.v.GetBudgets()) - len(old.GetBudgets())
-		// The indexes stay as they are unless the rule is added, is removed, or has its fairness switched. The first comparison
-		// holds when an existing rule stays, and when a rule that never existed is dropped.
-		if existed != ch.drop && old.GetFair() == ch.v.GetFair() {
-			continue
+		added, removed := !existed && !ch.drop, existed && ch.drop
+		switchesFairness := old.GetFair() != ch.v.GetFair()
+		if !added && !removed && !switchesFairness {
+			continue // the indexes stay as they are
 		}
 		p, _ := ParsePattern(ch.key)
 		if !existed {
 			b.countForRule(b.addRule(ch.key))
 		}
-		if old.GetFair() != ch.v.GetFair() {
+		if switchesFairness {
 			x.switchTurns(at, b.rules.get(p))
 		}
 		if ch.drop {
-			b.rules.remove(p)
-			b.ruledKey, b.ruledBy = "", nil
+			b.removeRule(p)
 		}
-		for _, space := range b.schema.Meets(p) {
-			b.queueOf(space).regroup(b, p)
-		}
-		for _, q := range b.patterns.all {
-			if q.pattern.Overlaps(p) {
-				q.ready.regroup(b, p)
-			}
-		}
+		b.regroupQueues(p)
 	}
 	commitPlain(x, at, ruleTable, (*encoder).rule)
+}
+
+// removeRule takes a rule out of the index.
+func (b *board) removeRule(p Pattern) {
+	b.rules.remove(p)
+	b.ruledKey, b.ruledBy = "", nil
+}
+
+// regroupQueues regroups each ready queue that overlaps p, after the rule with that pattern has changed.
+func (b *board) regroupQueues(p Pattern) {
+	for _, space := range b.schema.Meets(p) {
+		b.queueOf(space).regroup(b, p)
+	}
+	for _, q := range b.patterns.all {
+		if q.pattern.Overlaps(p) {
+			q.ready.regroup(b, p)
+		}
+	}
 }
 
 func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {

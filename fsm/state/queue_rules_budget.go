@@ -61,40 +61,65 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 // It returns the total that the caller should store. p describes the attempt, and first says that the item had no count of this
 // name yet.
 func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before float64, first bool) (total float64) {
-	counts := func(s *boardpb.Spending) bool { return s.Budget.Name == c.Name }
-	if !slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool { return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), counts) }) {
+	if !x.underBudgetNamed(key, c.Name) {
 		return c.Value
 	}
 	if c.Value <= before && !first { // a repeat, or a report that a later one has overtaken
 		return before
 	}
-	completed := p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 	x.changeBudgets(key, func(_ string, s *boardpb.Spending) {
-		if !counts(s) {
+		if s.Budget.Name != c.Name {
 			return
 		}
-		if all := x.s.cluster.Leaderships; planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs { // the bug: a new leader counts from zero
+		all := x.s.cluster.Leaderships
+		if planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs { // the bug: a new leader counts from zero
 			s.Spent = nil
 		}
-		// An attempt without an ending is still running. All code below this block handles a report that comes after the end.
 		addRise(s, x.T(), before, c.Value)
-		if p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		if p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED { // the attempt is still running
 			s.RunningCost += c.Value - before
 			return
 		}
-		s.EndedCost += c.Value - before
-		if x.AtLevel(Level6) {
-			priceLateReport(s, before, c.Value, completed)
-		}
-		// seen means that the attempt completed while this budget existed. endSpending has then already counted it in Ended.
-		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; {
-		case seen && first: // the job no longer lacks a report
-			s.Unreported -= min(s.Unreported-s.UnreportedLost, 1)
-		case !seen && before == 0 && c.Value > 0: // the attempt is not in Ended yet, and now has a cost
-			s.Ended++
-		}
+		x.addLateReport(s, p, before, c.Value, first)
 	})
 	return c.Value
+}
+
+// underBudgetNamed tells whether a rule of a key has a budget with this name.
+func (x *Txn) underBudgetNamed(key, name string) bool {
+	hasName := func(s *boardpb.Spending) bool { return s.Budget.Name == name }
+	return slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool {
+		return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), hasName)
+	})
+}
+
+// addLateReport corrects a budget's mean cost for a report that comes after the end of the attempt p. The attempt's total has
+// risen from before to after. first is as in Spend.
+func (x *Txn) addLateReport(s *boardpb.Spending, p *boardpb.Previous, before, after float64, first bool) {
+	completed := p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
+	s.EndedCost += after - before
+	if x.AtLevel(Level6) {
+		priceLateReport(s, before, after, completed)
+	}
+	// If the attempt completed while this budget existed, endSpending has already counted it in Ended.
+	completedUnderBudget := completed && p.EndedWallMs >= s.SinceWallMs
+	switch {
+	case completedUnderBudget && first: // the job no longer lacks a report
+		s.Unreported -= min(s.Unreported-s.UnreportedLost, 1)
+	case !completedUnderBudget && before == 0 && after > 0: // the attempt is not in Ended yet, and now has a cost
+		s.Ended++
+	}
+}
+
+// endedAttempt is what the budgets need to know of an attempt that has just ended.
+type endedAttempt struct {
+	held      *boardpb.Lease // the lease before the end
+	completed bool
+	ending    string           // the worker's session and the board time, which the items of a batch share, as they end together
+	names     []string         // of the item's counts, whichever attempt reported them
+	totals    []*boardpb.Count // this attempt's total for each of names
+	reported  bool             // the item has counts of this attempt
+	log       *boardpb.AttemptLog
 }
 
 // endSpending runs when a lease changes from old to l. If that ends an attempt, it moves what the attempt has reported from the
@@ -106,34 +131,48 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	if x.AtLevel(Level6) && x.isLost(old, l.EndedBy) {
 		x.chargeLost(old)
 	}
-	// ending names the worker's session and the board time. The items of a batch end together, so they have the same one.
-	item, ending := x.ItemCounts(l.Key), old.Loop+"@"+strconv.FormatInt(x.T(), 10)
-	totals, completed := totalsOf(item, old.Generation), l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
-	reported := slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation })
-	log := x.AttemptLog(old.Key, old.Generation)
-	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) {
-		cost := 0.0
-		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
-			cost = totals[i].Value
-		} else if i >= 0 && x.reusesWork(old) { // an earlier attempt has reported what that work cost
-			return
-		} else if completed && s.LastEnding != ending { // a batch counts once, as its first item may report for all
-			s.Unreported++
-		}
-		paidByBatch := x.AtLevel(Level6) && x.batchHasReported(log, s.Budget.Name)
-		// A failed attempt that cost nothing stays out of the mean. Otherwise an outage would make jobs seem free.
-		if !completed && cost == 0 && !paidByBatch {
-			return
-		}
-		if x.AtLevel(Level6) {
-			inBatch := s.LastEnding == ending || log.GetSharesKey() != ""
-			priceEnding(s, cost, x.hasReported(old.Key, old.Generation, s.Budget.Name), inBatch)
-		}
-		s.RunningCost, s.EndedCost, s.Ended, s.LastEnding = max(0, s.RunningCost-cost), s.EndedCost+cost, s.Ended+1, ending
-		if s.Ended >= recentEnded {
-			s.EndedCost, s.Ended = s.EndedCost/2, s.Ended/2
-		}
-	})
+	item := x.ItemCounts(l.Key)
+	attempt := endedAttempt{
+		held:      old,
+		completed: l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED,
+		ending:    old.Loop + "@" + strconv.FormatInt(x.T(), 10),
+		names:     item.GetNames(),
+		totals:    totalsOf(item, old.Generation),
+		reported:  slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation }),
+		log:       x.AttemptLog(old.Key, old.Generation),
+	}
+	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) { x.addEndedAttempt(s, &attempt) })
+}
+
+// addEndedAttempt does the work of endSpending for one budget.
+func (x *Txn) addEndedAttempt(s *boardpb.Spending, a *endedAttempt) {
+	cost := 0.0
+	i := slices.Index(a.names, s.Budget.Name)
+	itemHasCount := i >= 0
+	switch {
+	case itemHasCount && a.reported:
+		cost = a.totals[i].Value
+	case itemHasCount && x.reusesWork(a.held): // an earlier attempt has reported what that work cost
+		return
+	case a.completed && s.LastEnding != a.ending: // a batch counts once, as its first item may report for all
+		s.Unreported++
+	}
+	paidByBatch := x.AtLevel(Level6) && x.batchHasReported(a.log, s.Budget.Name)
+	// A failed attempt that cost nothing stays out of the mean. Otherwise an outage would make jobs seem free.
+	if !a.completed && cost == 0 && !paidByBatch {
+		return
+	}
+	if x.AtLevel(Level6) {
+		inBatch := s.LastEnding == a.ending || a.log.GetSharesKey() != ""
+		priceEnding(s, cost, x.hasReported(a.held.Key, a.held.Generation, s.Budget.Name), inBatch)
+	}
+	s.RunningCost = max(0, s.RunningCost-cost)
+	s.EndedCost += cost
+	s.Ended++
+	s.LastEnding = a.ending
+	if s.Ended >= recentEnded {
+		s.EndedCost, s.Ended = s.EndedCost/2, s.Ended/2
+	}
 }
 
 // reusesWork tells whether an attempt may need no paid call. That is so if it only has to merge or store work that an earlier

@@ -83,8 +83,9 @@ func (x *Txn) diskWith(need uint64) uint64 {
 	return x.s.disk + x.head.liveBytes + need - x.b.head.liveBytes
 }
 
-// DiskRoom is what a client needs in order to tell whether a post fits under a disk budget. Its amounts of memory are converted
-// into live bytes. Four live bytes count as five bytes of memory, so the factor is 4/5.
+// DiskRoom is what a client needs in order to tell whether a post fits under a disk budget. All fields are in live bytes, so that
+// the client can compare them with the sizes of its items. ItemBytes and ReferenceBytes are prices in memory, multiplied by 4/5,
+// because four live bytes count as five bytes of memory.
 type DiskRoom struct {
 	Left           uint64 // of the disk budget
 	ItemBytes      uint64 // what the memory budget counts for a posted item beside its live bytes
@@ -97,7 +98,9 @@ func (b *Board) DiskRoom() *DiskRoom {
 	if budget == 0 {
 		return nil
 	}
-	const item = discountedItemMemory - postEventBytes/2 // assumes an event of the usual size, so that clients refuse no list that fits
+	// discountedItemMemory allows postEventBytes for the text of the post's event, but the usual text takes about half of that.
+	// A client adds this price for each item of a list, so with the full allowance it would refuse lists that fit.
+	const item = discountedItemMemory - postEventBytes/2
 	return &DiskRoom{Left: budget - min(budget, b.view.disk), ItemBytes: item * 4 / 5, ReferenceBytes: referenceMemory * 4 / 5}
 }
 
