@@ -67,12 +67,21 @@ func restoreInput(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 // staysNamed tells whether cur, the current version of a key, must be kept after the write w because an item or a wait still
 // refers to it. A checkpoint need not be kept if w is a newer checkpoint of the same attempt.
 func staysNamed(x *state.Txn, w write, cur *boardpb.Entry) bool {
+	return !replacesCheckpoint(x, w, cur) && x.IsNamed(cur)
+}
+
+// replacesCheckpoint tells whether cur, the current version of a key, is a checkpoint of the attempt that makes the write w.
+// Whatever an attempt has written is a checkpoint, unless it is the result of a done item or an input.
+func replacesCheckpoint(x *state.Txn, w write, cur *boardpb.Entry) bool {
 	sameAttempt := w.forClaim != nil && cur.ForClaim.GetKey() == w.forClaim.Key && cur.ForClaim.GetGeneration() == w.forClaim.Generation
-	// The same attempt wrote cur, and cur is neither the result of a done item nor an input. So it is a checkpoint.
-	if sameAttempt && x.Lease(w.forClaim.Key).GetState() != done && state.PostedVersion(x.Lease(w.key), x.Key(w.key)) != cur.Version {
+	if !sameAttempt {
 		return false
 	}
-	return x.IsNamed(cur)
+	if x.Lease(w.forClaim.Key).GetState() == done { // cur may be its result
+		return false
+	}
+	inputVersion := state.PostedVersion(x.Lease(w.key), x.Key(w.key))
+	return cur.Version != inputVersion
 }
 
 // checkResultNotNeeded refuses to delete a key that holds the result of an item which unfinished items need.

@@ -18,20 +18,32 @@ import (
 // ExpectedDependents. They then belong to no list, and any new dependent may lower that part of the count.
 const maxExpectingLists = 8
 
-// listMark identifies the list of the running Enqueue by a checksum in the upper 32 bits. An element of ExpectedBy is
-// such a mark, with the list's count in the lower 32 bits.
-func listMark(x *state.Txn) uint64 {
+// listCount is an element of Lease.ExpectedBy. Its upper 32 bits are the mark of a list (see listMark). Its lower 32 bits count
+// the rows of that list that are still expected.
+type listCount uint64
+
+func newListCount(mark, rows uint32) listCount { return listCount(mark)<<32 | listCount(rows) }
+
+func (c listCount) mark() uint32 { return uint32(c >> 32) }
+func (c listCount) rows() uint32 { return uint32(c) }
+
+// lessOneRow needs c.rows() > 0. That holds in ExpectedBy, where a list is removed with its last row.
+func (c listCount) lessOneRow() listCount { return c - 1 }
+
+// listMark identifies the list of the running Enqueue by a checksum.
+func listMark(x *state.Txn) uint32 {
 	o := x.Command().GetEnqueue()
-	return uint64(crc32.ChecksumIEEE(fmt.Append(nil, Caller(x), "!", o.GetBacklog().GetId(), o.GetSkipExisting()))) << 32
+	return crc32.ChecksumIEEE(fmt.Append(nil, Caller(x), "!", o.GetBacklog().GetId(), o.GetSkipExisting()))
 }
 
 // expectedOf returns the index in l.ExpectedBy of the list with this mark, or -1. It also returns how many of the expected
 // dependents belong to no list.
-func expectedOf(l *boardpb.Lease, mark uint64) (at int, ofNoList uint32) {
+func expectedOf(l *boardpb.Lease, mark uint32) (at int, ofNoList uint32) {
 	at, ofNoList = -1, l.ExpectedDependents
-	for i, list := range l.ExpectedBy {
-		ofNoList -= min(ofNoList, uint32(list))
-		if list>>32 == mark>>32 {
+	for i, packed := range l.ExpectedBy {
+		list := listCount(packed)
+		ofNoList -= min(ofNoList, list.rows())
+		if list.mark() == mark {
 			at = i
 		}
 	}
@@ -46,12 +58,15 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 		return
 	}
 	mark, lists := listMark(x), slices.Clone(l.ExpectedBy)
-	at, replaced := expectedOf(l, mark)
+	at, ofNoList := expectedOf(l, mark)
+	replaced := ofNoList
 	if at >= 0 {
-		replaced, lists = uint32(lists[at]), slices.Delete(lists, at, at+1)
+		replaced = listCount(lists[at]).rows()
+		lists = slices.Delete(lists, at, at+1)
 	}
 	l.ExpectedDependents += n - min(n, replaced)
-	l.ExpectedBy = append(lists[max(0, len(lists)+1-maxExpectingLists):], mark|uint64(n))
+	dropped := max(0, len(lists)+1-maxExpectingLists) // the oldest lists make room for this one
+	l.ExpectedBy = append(lists[dropped:], uint64(newListCount(mark, n)))
 }
 
 // replacesList tells whether an Enqueue takes the place of an interrupted list, whose remaining rows will then never come. The
@@ -103,8 +118,9 @@ func dependentArrived(x *state.Txn, item *boardpb.Item) {
 		next.ExpectedDependents--
 		if at >= 0 {
 			next.ExpectedBy = slices.Clone(need.ExpectedBy)
-			next.ExpectedBy[at]--
-			if uint32(next.ExpectedBy[at]) == 0 {
+			left := listCount(next.ExpectedBy[at]).lessOneRow()
+			next.ExpectedBy[at] = uint64(left)
+			if left.rows() == 0 {
 				next.ExpectedBy = slices.Delete(next.ExpectedBy, at, at+1)
 			}
 		}

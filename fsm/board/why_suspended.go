@@ -56,37 +56,58 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if w.Name == l.Wait {
 			return true
 		}
-		// keepsAnswer says that a retry of the job alone would get the same answer from this wait. mayWaitAnew says that the
-		// job is parked, and that retries can make the wait begin again. needsMending says that the missing items must be
-		// mended for that.
-		keepsAnswer := leaseinfo.KeepsAnswer(w)
-		mayWaitAnew := (!keepsAnswer || leaseinfo.MayBeginAnew(w)) && l.State == parked
-		needsMending := mayWaitAnew && keepsAnswer && !w.Mended
-		advice := ", so retry that first"
-		if keepsAnswer {
-			advice = ", and the job has gone on without it; to wait for it anew, retry that first"
-		}
+		wait := earlierWaitOf(l, w)
 		b.AwaitedItems(l.Key, w.Name, "", func(a *boardpb.Awaited) bool {
-			item := b.Lease(a.Item)
-			wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
-			switch {
-			// The item is gone, or the reader may not see it.
-			case item == nil || !b.Scope().Reaches(a.Item):
-			case keepsAnswer && wasSentBack:
-				rows = append(rows, whyOldResult(l, a))
-			case mayWaitAnew && item.Cancelled:
-				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)})
-			case needsMending && item.Pending():
-				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is late, and the job has gone on without it; to wait for it anew, finish or answer that first",
-					Wording: hint.New("{why $key}", a.Item)})
-			case mayWaitAnew && item.State == parked:
-				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: bringBack(b, item)})
+			row, ok := wait.whyItem(b, a)
+			if ok {
+				rows = append(rows, row)
 			}
 			return len(rows) < whyWaiting
 		})
 		return len(rows) < whyWaiting
 	})
 	return rows
+}
+
+// earlierWait says what retries would do to an earlier wait of a job.
+type earlierWait struct {
+	job          *boardpb.Lease
+	keepsAnswer  bool // a retry of the job alone would get the same answer from this wait
+	mayWaitAnew  bool // the job is parked, and retries can make the wait begin again
+	needsMending bool // the wait begins again only if its missing items are mended first
+}
+
+func earlierWaitOf(job *boardpb.Lease, w *boardpb.JobWait) earlierWait {
+	keepsAnswer := leaseinfo.KeepsAnswer(w)
+	mayWaitAnew := (!keepsAnswer || leaseinfo.MayBeginAnew(w)) && job.State == parked
+	needsMending := mayWaitAnew && keepsAnswer && !w.Mended
+	return earlierWait{job: job, keepsAnswer: keepsAnswer, mayWaitAnew: mayWaitAnew, needsMending: needsMending}
+}
+
+// whyItem makes the row about one item of the wait. ok is false if there is nothing to say.
+func (w earlierWait) whyItem(b *state.Board, a *boardpb.Awaited) (row WhyRow, ok bool) {
+	item := b.Lease(a.Item)
+	// The item is gone, or the reader may not see it.
+	if item == nil || !b.Scope().Reaches(a.Item) {
+		return WhyRow{}, false
+	}
+	advice := ", so retry that first"
+	if w.keepsAnswer {
+		advice = ", and the job has gone on without it; to wait for it anew, retry that first"
+	}
+	wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
+	switch {
+	case w.keepsAnswer && wasSentBack:
+		return whyOldResult(w.job, a), true
+	case w.mayWaitAnew && item.Cancelled:
+		return WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)}, true
+	case w.needsMending && item.Pending():
+		about := a.Item + " is late, and the job has gone on without it; to wait for it anew, finish or answer that first"
+		return WhyRow{What: "awaits", About: about, Wording: hint.New("{why $key}", a.Item)}, true
+	case w.mayWaitAnew && item.State == parked:
+		return WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: bringBack(b, item)}, true
+	}
+	return WhyRow{}, false
 }
 
 // whyKept is for a job that is parked or has just been retried. It says what the job's next run keeps from waits that ended
@@ -99,26 +120,19 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	afresh, keptWork := hint.New("{retry-afresh $key}", l.Key), job.KeptWork
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
-		hasGoneOn := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
-		switch {
-		// Nothing to say: the job has not gone on from this wait with results missing, or it is neither parked nor just
-		// retried.
-		case !hasGoneOn, l.State != parked && !w.JobRetried:
-		// The wait will begin again. If the job has gone on from it before, the job's work up to its newest step or child
-		// stays.
-		case w.Mended && leaseinfo.MayBeginAnew(w):
-			if w.GoneOnAt > 0 {
-				keptWork = job.NewestWork
-			}
-		// The wait will give the same answer again. Only the first such wait gets a row.
-		case len(rows) == 0:
-			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
-			row := WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh}
-			if leaseinfo.MayBeginAnew(w) { // unlike a fresh start, mending keeps its steps and children
-				row.About = fmt.Sprintf("its next run gets the same answer at %q, until the items that it lacks are answered or retried; see which", w.Name)
-				row.Wording = hint.New("{waits $key}", l.Key)
-			}
-			rows = append(rows, row)
+		wentOnWithoutResults := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
+		isParkedOrRetried := l.State == parked || w.JobRetried
+		if !wentOnWithoutResults || !isParkedOrRetried {
+			return true
+		}
+		beginsAgain := w.Mended && leaseinfo.MayBeginAnew(w)
+		// If the job has gone on from such a wait before, its work up to its newest step or child stays.
+		if beginsAgain && w.GoneOnAt > 0 {
+			keptWork = job.NewestWork
+		}
+		// Of the waits that will give the same answer again, only the first gets a row.
+		if !beginsAgain && len(rows) == 0 {
+			rows = append(rows, whySameAnswer(l, w))
 		}
 		return true
 	})
@@ -131,6 +145,17 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "afresh", About: "a retry keeps its steps and children; if its reason asks for a fresh start, forget them", Wording: afresh})
 	}
 	return rows
+}
+
+// whySameAnswer makes the row about a wait that will give the job's next run the same answer, with results missing.
+func whySameAnswer(l *boardpb.Lease, w *boardpb.JobWait) WhyRow {
+	// Suggest mending where it is possible. Unlike a fresh start, it keeps the job's steps and children.
+	if leaseinfo.MayBeginAnew(w) {
+		about := fmt.Sprintf("its next run gets the same answer at %q, until the items that it lacks are answered or retried; see which", w.Name)
+		return WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: hint.New("{waits $key}", l.Key)}
+	}
+	about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
+	return WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: hint.New("{retry-afresh $key}", l.Key)}
 }
 
 func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {

@@ -38,23 +38,37 @@ func ActivityOf(b *state.Board, pattern string, windowMs int64, points uint32, n
 		return Activity{}, r
 	}
 	steps := int64(bounded(points, pointsDefault, pointsMax))
-	out := Activity{Window: w, StepMs: (w.NowMs - w.FromMs + steps - 1) / steps}
-	// day is a copy of the answer, which is still empty, for the second source. now holds the present counts of the items.
-	day, now := out, countItems(b, items.pattern)
-	out.readEvents(items, newDepth(b, now))
-	if out.Truncated && out.StepMs%dayhistory.MinuteMs == 0 {
-		day.readDay(items, newDepth(b, now))
-		if day.Points != nil && day.FromMs < out.FromMs {
-			out = day
-		}
-	}
+	stepMs := (w.NowMs - w.FromMs + steps - 1) / steps // rounded up
+	out := readActivity(b, items, w, stepMs)
 	slices.Reverse(out.Points)
-	start := out.FromMs
-	for i := range out.Points {
-		p := &out.Points[i]
-		p.SpanMs, start = p.WallMs-start, p.WallMs
-	}
+	out.setSpans()
 	return out, nil
+}
+
+// readActivity reads the points, newest first, from the source that reaches further back: the events or the counts per minute.
+func readActivity(b *state.Board, items selection, w Window, stepMs int64) Activity {
+	present := countItems(b, items.pattern)
+	fromEvents := Activity{Window: w, StepMs: stepMs}
+	fromEvents.readEvents(items, newDepth(b, present))
+	if !fromEvents.Truncated || stepMs%dayhistory.MinuteMs != 0 {
+		return fromEvents
+	}
+	fromDay := Activity{Window: w, StepMs: stepMs}
+	fromDay.readDay(items, newDepth(b, present))
+	if fromDay.Points != nil && fromDay.FromMs < fromEvents.FromMs {
+		return fromDay
+	}
+	return fromEvents
+}
+
+// setSpans makes each point begin where the one before it ends. The points must be oldest first.
+func (a *Activity) setSpans() {
+	start := a.FromMs
+	for i := range a.Points {
+		p := &a.Points[i]
+		p.SpanMs = p.WallMs - start
+		start = p.WallMs
+	}
 }
 
 // readEvents computes the points from the board's events, newest first. It winds d, the number of waiting and held items, back

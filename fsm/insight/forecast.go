@@ -85,37 +85,45 @@ func Forecasts(b *state.Board, patterns []string, nowMs int64) ([]Forecast, *boa
 	return out, nil
 }
 
-// count adds an event to the samples. The caller passes the events newest first.
+// count adds an event to the samples, or finds that the pace is settled. The caller passes the events newest first.
 func (p *pace) count(ev *boardpb.Event, nowMs int64) {
-	isRecent, enough := ev.WallMs > nowMs-recentMs, p.recent.endings >= enoughEndings
-	var endings uint64
-	switch ev.Kind {
-	case boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK:
-		endings = 1
-	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM: // a claim ends nothing, but shows that work went on
+	hasEnough := p.recent.endings >= enoughEndings
 	// A queue rule has changed. The rate before a pause or a new limit says little, so stop here if there are enough endings.
-	case boardpb.Kind_KIND_QUEUE_SET:
+	if ev.Kind == boardpb.Kind_KIND_QUEUE_SET {
 		rule, _ := state.ParsePattern(ev.Key)
-		p.settled = enough && rule.Overlaps(p.pattern)
-		return
-	default:
+		p.settled = hasEnough && rule.Overlaps(p.pattern)
 		return
 	}
-	p.settled = enough && !isRecent
+	isEnding := ev.Kind == boardpb.Kind_KIND_COMPLETE || ev.Kind == boardpb.Kind_KIND_PARK
+	// A claim ends nothing, but shows that work went on.
+	isClaim := ev.Kind == boardpb.Kind_KIND_CLAIM || ev.Kind == boardpb.Kind_KIND_RECLAIM
+	if !isEnding && !isClaim {
+		return
+	}
+	isRecent := ev.WallMs > nowMs-recentMs
+	p.settled = hasEnough && !isRecent
 	if p.settled {
 		return
 	}
-	if !strings.HasPrefix(ev.Key, p.prefix) || !p.pattern.Match(ev.Key) {
-		return
+	if strings.HasPrefix(ev.Key, p.prefix) && p.pattern.Match(ev.Key) {
+		p.extendSamples(ev, isEnding, isRecent)
 	}
+}
+
+// extendSamples takes in the claim or the ending of one of the pattern's items.
+func (p *pace) extendSamples(ev *boardpb.Event, isEnding, isRecent bool) {
 	p.movedMs = max(p.movedMs, ev.WallMs)
-	if endings > 0 && p.slow.endings < enoughEndings {
-		if l := p.b.Lease(ev.Key); l.Status() == done {
+	if isEnding && p.slow.endings < enoughEndings {
+		l := p.b.Lease(ev.Key)
+		if l.Status() == done {
 			p.longestJobMs = max(p.longestJobMs, l.EndedTMs-l.AcquiredTMs)
 		}
 	}
 	// Every event extends the slow sample. The recent sample is the same until the events get older than recentMs.
-	p.slow = (sample{p.slow.endings + endings, ev.WallMs})
+	p.slow.fromMs = ev.WallMs
+	if isEnding {
+		p.slow.endings++
+	}
 	if isRecent {
 		p.recent = p.slow
 	}

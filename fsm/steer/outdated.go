@@ -157,55 +157,83 @@ func firstKeys(keys []string) []string {
 
 // countedEarlier tells whether an earlier step has counted an item as outdated already, because it sent back another
 // result that the item has used.
-func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
+func (r retrier) countedEarlier(user *boardpb.Lease) bool {
 	if r.items.UpToRev == 0 { // this is the first step
 		return false
 	}
-	wasSentBack := func(key string) bool {
-		r.descended++
-		l := r.x.LeaseBefore(key)
-		if r.items.DryRun { // nothing was changed, so ask whether an earlier step would have retried it
-			wasPassed := key < r.items.From && r.selects(l)
-			return wasPassed && l.Status() == done && r.mayChange(l)
-		}
-		if retriedSinceStart := l.GetRetried().GetRev() > r.upToRev; !retriedSinceStart {
-			return false
-		}
-		// The item was retried since this command began. With a list of keys, an earlier part of the list may have done that.
-		// With a pattern, it must have been an earlier step, so the pattern must match.
-		return len(r.items.Keys) > 0 || r.items.From != "" && r.names(key)
-	}
-	hasAnswer, visited := r.x.HasAnswerFrom(user.Key, waitsPerStep-r.waitsVisited, wasSentBack)
+	// A result reaches its user in one of three ways: in the answer of a wait, through Needs, or through After.
+	hasAnswer, visited := r.x.HasAnswerFrom(user.Key, waitsPerStep-r.waitsVisited, r.sentBackEarlier)
 	r.waitsVisited += visited
 	if hasAnswer {
 		return true
 	}
-	wentBack := func(key string, isAfter bool) bool {
-		return wasSentBack(key) && attempts.Outdates(r.x.LeaseBefore(key), user, true, isAfter)
+	for _, key := range user.Needs {
+		if r.outdatedEarlier(user, key, false) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(user.Needs, func(key string) bool { return wentBack(key, false) }) ||
-		slices.ContainsFunc(user.After, func(entry string) bool {
-			p, _ := state.ParsePattern(entry)
-			if p.Literal() {
-				return wentBack(entry, true)
-			}
-			// For each pattern, r.witness remembers one item that an earlier step has sent back, or "" if a search found none.
-			if key := r.witness[entry]; key != "" && wentBack(key, true) {
-				return true
-			} else if _, looked := r.witness[entry]; looked && key == "" {
-				return false
-			}
-			r.witness[entry] = ""
-			r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
-				// An item that was sent back is no longer done, except in a dry run, which changes nothing.
-				counted = (status == done) == r.items.DryRun && p.Match(key) && wentBack(key, true)
-				if counted {
-					r.witness[entry] = key
-				}
-				return !counted && strings.HasPrefix(key, p.Prefix())
-			})
-			return counted
-		})
+	for _, entry := range user.After {
+		if r.outdatedEarlierByAfter(user, entry) {
+			return true
+		}
+	}
+	return false
+}
+
+// sentBackEarlier tells whether an earlier step has sent back the result of the item with this key.
+func (r retrier) sentBackEarlier(key string) bool {
+	r.descended++
+	l := r.x.LeaseBefore(key)
+	if r.items.DryRun { // nothing was changed, so ask whether an earlier step would have retried it
+		wasPassed := key < r.items.From && r.selects(l)
+		return wasPassed && l.Status() == done && r.mayChange(l)
+	}
+	retriedSinceStart := l.GetRetried().GetRev() > r.upToRev
+	if !retriedSinceStart {
+		return false
+	}
+	// The item was retried since this command began. With a list of keys, an earlier part of the list may have done that.
+	// With a pattern, it must have been an earlier step, so the pattern must match.
+	return len(r.items.Keys) > 0 || r.items.From != "" && r.names(key)
+}
+
+// outdatedEarlier tells whether an earlier step has made user outdated by sending back the item with this key. isAfter says
+// that user names that item in After, and not in Needs.
+func (r retrier) outdatedEarlier(user *boardpb.Lease, key string, isAfter bool) bool {
+	return r.sentBackEarlier(key) && attempts.Outdates(r.x.LeaseBefore(key), user, true, isAfter)
+}
+
+// outdatedEarlierByAfter is outdatedEarlier for an entry of user.After, which is a key or a pattern.
+func (r retrier) outdatedEarlierByAfter(user *boardpb.Lease, entry string) bool {
+	p, _ := state.ParsePattern(entry)
+	if p.Literal() {
+		return r.outdatedEarlier(user, entry, true)
+	}
+	// For each pattern, r.witness remembers one item that an earlier step has sent back, or "" if a search found none.
+	witness, searched := r.witness[entry]
+	if searched && witness == "" {
+		return false
+	}
+	if searched && r.outdatedEarlier(user, witness, true) {
+		return true
+	}
+	witness = r.findWitness(user, p)
+	r.witness[entry] = witness
+	return witness != ""
+}
+
+// findWitness returns the first item of a pattern in user.After for which outdatedEarlier is true, or "".
+func (r retrier) findWitness(user *boardpb.Lease, p state.Pattern) (witness string) {
+	r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
+		// An item that was sent back is no longer done, except in a dry run, which changes nothing.
+		statusFits := (status == done) == r.items.DryRun
+		if statusFits && p.Match(key) && r.outdatedEarlier(user, key, true) {
+			witness = key
+			return false
+		}
+		return strings.HasPrefix(key, p.Prefix())
+	})
+	return witness
 }
 
 // redoOutdated redoes the users of root, and their users in turn. It takes the farthest first, so that the next step can still

@@ -95,18 +95,17 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	othersRun := items.Held > 0 || items.Delayed > 0 && tried
 	ruleStops := hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget
 	readyButIdle := items.Held == 0 && items.Ready > 0
+	hasFailedAttempts := failing > 0 || tried || items.Retrying > 0
 	// A worker with retry_for_ms pauses between failed attempts, perhaps for longer than StalledForMs. Such a pause counts as
 	// failing, although no attempt has ended lately.
-	fails := failing > 0 || tried || items.Retrying > 0
-	fails = fails || items.Held == 0 && hasPausingSlot(x, &crew, next)
+	fails := hasFailedAttempts || items.Held == 0 && hasPausingSlot(x, &crew, next)
 	// This searches the workers, so it runs only if no earlier case applies.
 	nobodyTakesNext := func() bool { return hold.Why == "" && (next == "" || !crew.Serves(next)) }
-	workersRest := resting > failing && items.Held == 0
 	// A worker that succeeds in another queue does not count in failing, although it fails these items. So if some workers do
 	// not rest, and more items have failed than were postponed, the failures are the better explanation.
-	if othersFail := resting < serving && items.Failed > items.Postponed; othersFail && x.AtLevel(state.Level6) {
-		workersRest = workersRest && !fails
-	}
+	othersFail := resting < serving && items.Failed > items.Postponed
+	failuresExplainMore := othersFail && x.AtLevel(state.Level6) && fails
+	workersRest := resting > failing && items.Held == 0 && !failuresExplainMore
 	switch {
 	// Due counts the items that run, or could run without a person's help.
 	case items.Due() == 0 && t.Stall.Parked:

@@ -78,13 +78,8 @@ func Result(r *boardpb.Result) Object {
 		}
 	}
 	AddRefusal(&o, r)
-	// "results" must be added last, because this loop appends to the last member of o.
-	for _, inner := range r.GetResults() {
-		results, _ := o.Get("results").([]Object)
-		if results == nil {
-			o.Add("results", []Object{})
-		}
-		o[len(o)-1].Value = append(results, Result(inner))
+	if len(r.GetResults()) > 0 {
+		o.Add("results", Each(r.GetResults(), Result))
 	}
 	return o
 }

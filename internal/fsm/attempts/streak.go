@@ -115,22 +115,38 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 	x.PutFailureStreak(s)
 }
 
+// recordSuccess updates the streaks of a loop's slot and worker when the loop has completed l.
 func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
-	old, slot := streaksOf(x, loop)
+	worker, slot := streaksOf(x, loop)
+	hasFailures, hasSingleSlot := worker.GetFailures() > 0, slotsOf(loop) == 0
+
 	// The success ends the slot's streak. For a worker with a single slot, the worker's streak stands for that of the slot.
 	forget(x, slot)
-	if old.GetFailures() > 0 && slotsOf(loop) == 0 {
-		slot = old
+	ended := slot
+	if hasFailures && hasSingleSlot {
+		ended = worker
 	}
 	// The items are to blame only if the streak was short, and began after the worker's last outage.
-	if slot.GetFailures() <= backOffAfter && slot.GetFirstGrantRev() > old.GetHistory().GetOutageRev() {
-		blame(x, slot.Keys, l.Key, loop.Process.Policy.GetRideOutMs() > 0)
+	wasShort := ended.GetFailures() <= backOffAfter
+	beganAfterOutage := ended.GetFirstGrantRev() > worker.GetHistory().GetOutageRev()
+	if wasShort && beganAfterOutage {
+		blame(x, ended.Keys, l.Key, loop.Process.Policy.GetRideOutMs() > 0)
 	}
+
 	// A job that began before the failures does not show that their cause is gone.
-	recovers := old.GetFailures() > 0 && (slotsOf(loop) == 0 || l.Rev > old.FirstGrantRev)
-	if last := old.GetHistory().GetLastSuccessTMs(); !recovers && last > 0 && x.T()-last < noteEveryMs {
+	recovers := hasFailures && (hasSingleSlot || l.Rev > worker.FirstGrantRev)
+	lastSuccessTMs := worker.GetHistory().GetLastSuccessTMs()
+	storedLately := lastSuccessTMs > 0 && x.T()-lastSuccessTMs < noteEveryMs
+	if storedLately && !recovers {
 		return
 	}
+	storeSuccess(x, l, loop, recovers)
+	noteOthersDidBetter(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
+}
+
+// storeSuccess writes the completion of l into the history of a loop's worker. If the worker recovers, its streak ends and only
+// the history stays.
+func storeSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, recovers bool) {
 	s := changedWorker(x, loop)
 	h := s.History
 	if recovers {
@@ -144,7 +160,6 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	}
 	h.LastSuccessTMs, h.LastBeganTMs = x.T(), max(h.LastBeganTMs, l.AcquiredTMs)
 	x.PutFailureStreak(s)
-	noteOthersDidBetter(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
 }
 
 // blame marks the items that a slot failed just before it succeeded, because the success shows that the items were at
