@@ -152,35 +152,52 @@ func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
 
 // catchUp reads what some distinct keys have gained since they were last read or written.
 func (l *load) catchUp(ctx context.Context, keys []string) error {
-	return concurrent.Each(len(keys), state.MaxTxn, func(n int) error {
-		// The history is read backwards, a page at a time. known is the newest version seen earlier, at which the reading stops.
-		// before is the oldest version read so far, and 0 for the first page.
-		for known, before, more := uint64(0), uint64(0), true; more; {
-			page, _, err := l.board.History(ctx, keys[n], cli.ListPage, before, client.ReadOptions{})
-			if err != nil && !errors.Is(err, client.ErrNotFound) {
-				return err
-			}
-			l.mu.Lock()
-			more = page.GetHasMore()
-			if before == 0 {
-				known, l.versions[keys[n]] = l.versions[keys[n]], 0
-			}
-			for _, e := range page.GetEntries() { // newest first
-				before = e.Version
-				if !e.Deleted {
-					l.versions[e.Key] = max(l.versions[e.Key], e.Version)
-				}
-				if e.Deleted || e.Version <= known {
-					more = false
-					break
-				}
-				l.compare(e, page.Marks)
-			}
-			l.showProgress()
-			l.mu.Unlock()
+	return concurrent.Each(len(keys), state.MaxTxn, func(n int) error { return l.catchUpKey(ctx, keys[n]) })
+}
+
+// historyScan is the reading of one key's history. It goes backwards, a page at a time.
+type historyScan struct {
+	key    string
+	known  uint64 // the newest version seen before this scan, at which it stops
+	before uint64 // the oldest version read so far; 0 for the first page
+}
+
+func (l *load) catchUpKey(ctx context.Context, key string) error {
+	scan := historyScan{key: key}
+	for {
+		page, _, err := l.board.History(ctx, key, cli.ListPage, scan.before, client.ReadOptions{})
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err
 		}
-		return nil
-	})
+		l.mu.Lock()
+		caughtUp := l.takeEntries(&scan, page.GetEntries(), page.GetMarks())
+		l.showProgress()
+		l.mu.Unlock()
+		if caughtUp || !page.GetHasMore() {
+			return nil
+		}
+	}
+}
+
+// takeEntries compares one page of a history, newest first, with the rows, and notes the key's version. It returns true once
+// it meets a deletion or a known version, because nothing older matters. The caller holds l.mu.
+func (l *load) takeEntries(scan *historyScan, entries []*boardpb.Entry, marks []*boardpb.Mark) (caughtUp bool) {
+	if scan.before == 0 {
+		scan.known = l.versions[scan.key]
+		l.versions[scan.key] = 0 // the key counts as absent until an entry shows otherwise
+	}
+	for _, e := range entries {
+		scan.before = e.Version
+		if e.Deleted {
+			return true
+		}
+		l.versions[e.Key] = max(l.versions[e.Key], e.Version)
+		if e.Version <= scan.known {
+			return true
+		}
+		l.compare(e, marks)
+	}
+	return false
 }
 
 // compare matches an entry of the board with the rows. It marks the row as present, or notes the entry as outdated if

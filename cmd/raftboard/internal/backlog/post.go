@@ -205,14 +205,15 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 // that set in a namespace that holds no items too, so the namespace's mode is checked first.
 // A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
-	identical, result := mode.identical || mode.child, mode.result
+	identical := mode.identical || mode.child
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
 	}
 	namespaces := answer.GetHead().GetSettings().GetNamespaces()
 	at := slices.IndexFunc(namespaces, func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), item.Key) })
-	if at >= 0 && namespaces[at].GetMode() != boardpb.Mode_MODE_LEASED {
+	hasNamespace := at >= 0
+	if hasNamespace && namespaces[at].GetMode() != boardpb.Mode_MODE_LEASED {
 		return a.notLeased(namespaces[at])
 	}
 	if len(files) > 0 {
@@ -220,56 +221,82 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 			return cli.Refused(err)
 		}
 	}
-	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}}
-	set := cmd.Op
+
 	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
 	isPlain := !isOrdered && !isSteered(item) && !identical
-	if !isPlain || at < 0 {
-		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}
-	} else {
+	set := &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}
+	cmd := &boardpb.Command{}
+	if isPlain && hasNamespace {
+		cmd.Op = set
 		// Name the job that posts, if there is one. The client does that by itself only for an enqueue.
 		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY")
+	} else {
+		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}
 	}
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules()
 	r, err := a.sendPost(ctx, cmd)
-	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && isPlain {
+	if isPlain && refusedWith(err, boardpb.Code_CODE_NOT_ACTIVE) {
 		// Fall back on a bare set. Naming the job needs feature level 4, and an enqueue needs level 2.
 		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set})
 	}
-	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE && !mode.child {
-		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
+	if mode.refusedAsExisting(err) {
+		// If the item has lost its input, an enqueue restores that; otherwise the first refusal stands.
 		again := &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}}
 		restored, failed := a.remote.Apply(ctx, again)
-		if e, is := errors.AsType[*exitcode.Refused](failed); failed == nil || is && e.Result.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
+		if failed == nil || refusedWith(failed, boardpb.Code_CODE_LIMIT_BOARD_BYTES) {
 			r, err = restored, failed
 		}
 	}
-	if err == nil && result != nil {
-		return a.printResultOf(ctx, item.Key, r.Rev, *result)
+	if err != nil {
+		return a.explainFailedPost(err, item.Key, mode)
 	}
-	if err == nil && r.GetTally().GetExisting() > r.GetTally().GetRestored() {
+	if mode.result != nil {
+		return a.printResultOf(ctx, item.Key, r.Rev, *mode.result)
+	}
+	return a.printOnePost(ctx, item, cmd, r, rules)
+}
+
+// refusedWith tells whether err is a refusal with the code.
+func refusedWith(err error, code boardpb.Code) bool {
+	e, is := errors.AsType[*exitcode.Refused](err)
+	return is && e.Result.GetCode() == code
+}
+
+// refusedAsExisting tells whether a post was refused for lack of a lease, which means that the item exists. For a child, that
+// refusal is not read in this way.
+func (m postMode) refusedAsExisting(err error) bool {
+	return !m.child && refusedWith(err, boardpb.Code_CODE_NO_LEASE)
+}
+
+// explainFailedPost returns the error to show for a post of one item that has failed with err.
+func (a *app) explainFailedPost(err error, key string, mode postMode) error {
+	e, isRefusal := errors.AsType[*exitcode.Refused](err)
+	if !isRefusal {
+		return err
+	}
+	if e.Result.GetField() == "posted" || mode.refusedAsExisting(err) {
+		return a.postedAlready(key, mode.identical || mode.child)
+	}
+	if queue, ok := itemname.Queue(key); ok && queue != key {
+		e.Result.Hint, e.Result.HintWording = a.console.Hint("to post under a generated key: {post-to $queue}", queue), nil
+	}
+	return err
+}
+
+// printOnePost prints the answer r to the command that has posted an item. rules waits for the queue rules, which are being read.
+func (a *app) printOnePost(ctx context.Context, item *boardpb.Item, cmd *boardpb.Command, r *boardpb.Result, rules func() *wirepb.RulesAnswer) error {
+	if r.GetTally().GetExisting() > r.GetTally().GetRestored() {
 		o := append(jsonform.Result(r), jsonform.Obj("existing", 1)...)
 		return a.console.Out.Print(render.View{Text: item.Key + " was posted already in the same way, and keeps its status", Names: []string{item.Key}, Object: render.From(o)})
 	}
-	if err == nil {
-		if r.GetTally().GetRestored() > 0 {
-			a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
-		}
-		posted := slices.All([]*boardpb.Item{item})
-		defer func() { a.notePaused(rules(), posted) }()
-		defer a.noteUnmatched(ctx, item.Key, posted)
-		return a.console.PrintWrite("posted", cmd, r)
+	if r.GetTally().GetRestored() > 0 {
+		a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
 	}
-	if e, is := errors.AsType[*exitcode.Refused](err); is {
-		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE && !mode.child {
-			return a.postedAlready(item.Key, identical)
-		}
-		if queue, ok := itemname.Queue(item.Key); ok && queue != item.Key {
-			e.Result.Hint, e.Result.HintWording = a.console.Hint("to post under a generated key: {post-to $queue}", queue), nil
-		}
-	}
-	return err
+	posted := slices.All([]*boardpb.Item{item})
+	defer func() { a.notePaused(rules(), posted) }()
+	defer a.noteUnmatched(ctx, item.Key, posted)
+	return a.console.PrintWrite("posted", cmd, r)
 }
 
 // uploadInput uploads the files of an item. It sends nothing if the item exists, so that the board would refuse the post.

@@ -22,19 +22,22 @@ func (rem *Remote) signInNote(err error) string {
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		r = e.Result
 	}
+	if note := g.CredentialNote(r.GetCode()); note != "" {
+		return note
+	}
+	rejected := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
+	noNodeReached := errors.As(err, new(unreachable))
+	mayBeSignIn := rejected || r.GetCode() == boardpb.Code_CODE_UNAVAILABLE || noNodeReached
+	if !mayBeSignIn || g.DataDir != "" {
+		return ""
+	}
+
 	refusal, _ := errors.AsType[nodeRefusal](err)
-	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
-	// This matters only in the later cases of the switch. By then the other codes are ruled out, so r says that the cluster is
-	// unavailable.
-	clusterUnavailable := r != nil && !unknown && r.Field != client.FieldTLS
+	tlsFailed := r.GetField() == client.FieldTLS
+	clusterUnavailable := r != nil && !rejected && !tlsFailed // the other codes were ruled out above
 	p := g.login.profile
 	switch {
-	case g.CredentialNote(r.GetCode()) != "":
-		return g.CredentialNote(r.GetCode())
-	// No note is needed if the failure is neither a rejected credential nor an unavailable cluster, or if --data-dir was given.
-	case !unknown && r.GetCode() != boardpb.Code_CODE_UNAVAILABLE && !errors.As(err, new(unreachable)), g.DataDir != "":
-		return ""
-	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
+	case g.login.withheld != "" && (rejected || tlsFailed):
 		return g.login.withheld
 	case g.login.token && errors.As(refusal.fromClient, new(x509.UnknownAuthorityError)):
 		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login --profile %[1]s with a new string",
@@ -44,15 +47,15 @@ func (rem *Remote) signInNote(err error) string {
 			p.Name, hint.Local.Export("RAFTBOARD_PROFILE", "none"))
 	case p != nil && clusterUnavailable && verb == "status":
 		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
-	case p != nil && !unknown:
+	case p != nil && !rejected:
 		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)
-	case !g.HasCredential() && (unknown || errors.Is(refusal.fromClient, certs.ErrNeedsTLS)):
+	case !g.HasCredential() && (rejected || errors.Is(refusal.fromClient, certs.ErrNeedsTLS)):
 		note := "the short way in is raftboard login, with the string that an operator gets from raftboard invite NAME"
 		if rem.takesDataDir() {
 			note += "; on a node's machine, --data-dir DIR needs no login"
 		}
 		return note
-	case rem.takesDataDir() && !g.flags.Changed("endpoints") && errors.As(err, new(unreachable)):
+	case rem.takesDataDir() && !g.flags.Changed("endpoints") && noNodeReached:
 		return "for a secured cluster, run raftboard login first, or on a node's machine add --data-dir DIR"
 	}
 	return ""

@@ -26,22 +26,36 @@ var (
 // Doubt returns why a command that is allowed to run probably does not get its input, or nil.
 func (c Command) Doubt() *Mistake {
 	if c.Placeholder == "" {
-		if m := c.doubtWithoutFlag(); m != nil {
-			return m
-		}
-	} else if s, is := c.shellCode(); is && !c.mentions(c.Argv[:s.at]...) && !anyArgument.MatchString(c.Argv[s.at]) {
-		return &Mistake{Cause: "the script never reads its arguments, so it does not get the input",
-			Advice: `write "$1" in it, and single quotes around it`, IsExample: true,
-			Fix: c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder})}
+		return c.doubtWithoutFlag()
 	}
-	return nil
+	s, isShell := c.shellCode()
+	if !isShell || c.mentions(c.Argv[:s.at]...) { // a word before the script may get the input
+		return nil
+	}
+	readsArguments := anyArgument.MatchString(c.Argv[s.at])
+	if readsArguments {
+		return nil
+	}
+	return &Mistake{Cause: "the script never reads its arguments, so it does not get the input",
+		Advice: `write "$1" in it, and single quotes around it`, IsExample: true,
+		Fix: c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder})}
+}
+
+// scriptLacksArgument tells whether the command runs a shell script that reads $1, and gives it none.
+func (c Command) scriptLacksArgument() bool {
+	s, isShell := c.shellCode()
+	if !isShell {
+		return false
+	}
+	firstArgumentAt := s.at + 2 // the word right behind the script becomes $0
+	return len(c.Argv) <= firstArgumentAt && readsFirstArgument(c.Argv[s.at])
 }
 
 func (c Command) doubtWithoutFlag() *Mistake {
 	if word := c.strayPlaceholder(); word != "" {
 		return suggestFlag(fmt.Sprintf("without -I, the command gets %s as it is", word), Command{Argv: c.Argv, Placeholder: word})
 	}
-	if s, is := c.shellCode(); is && len(c.Argv) <= s.at+2 && readsFirstArgument(c.Argv[s.at]) {
+	if c.scriptLacksArgument() {
 		return suggestFlag("the script gets no argument, so its $1 is empty", Command{Argv: c.Argv, Placeholder: Usual}.withInput())
 	}
 	line := strings.Join(c.Argv, " ")

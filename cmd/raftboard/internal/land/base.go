@@ -63,29 +63,39 @@ func (b *Branch) newestHead(ctx context.Context) (string, error) {
 // commits would land with the next command that checks one out. Without a remote, the commits could even be on the branch that the work
 // is to land on.
 func (t *tree) restoreBranches(q *inquiry) {
-	moves, last := q.movesOf("HEAD"), 0
-	for i, move := range moves { // the newest first
+	moves := q.movesOf("HEAD") // the newest first
+	lastOnBranch := 0          // the index of the newest move on the branch that the loop comes to next
+	for i, move := range moves {
 		if !strings.HasPrefix(move.how, "checkout: ") {
 			continue
 		}
+		head := moves[0].to
 		// name is what the command checked out, and ended is the commit at which it left that branch, or at which it finished.
-		name, ended := move.how[strings.LastIndex(move.how, " ")+1:], moves[last].to
+		name := move.how[strings.LastIndex(move.how, " ")+1:]
+		ended := moves[lastOnBranch].to
+		lastOnBranch = i + 1
 		// If HEAD lacks these commits, the branch is the only place that has them, so it stays as it is. The branch that the work lands
 		// on is restored in any case.
-		last = i + 1
-		if !q.contains(moves[0].to, ended) && name != t.Branch {
+		if !q.contains(head, ended) && name != t.Branch {
 			continue
 		}
-		q.run("update-ref", "--no-deref", "HEAD", moves[0].to)
-		switch ref := "refs/heads/" + name; {
-		case q.run("for-each-ref", "--format=%(refname) %(objectname)", ref) != ref+" "+ended: // it is no branch, or somebody else has moved it since
-		// The command has created the branch, so it is deleted.
-		case q.contains(t.Start, move.to) && t.Branches[name] == "":
-			q.run("update-ref", "-d", ref, ended)
-		default:
-			q.run("update-ref", ref, t.beforeCheckout(q, name, move.to), ended)
-		}
+		q.run("update-ref", "--no-deref", "HEAD", head)
+		t.restoreBranch(q, name, move.to, ended)
 	}
+}
+
+// restoreBranch undoes what the command did to a branch that it checked out at the commit began, and left at the commit ended.
+func (t *tree) restoreBranch(q *inquiry, name, began, ended string) {
+	ref := "refs/heads/" + name
+	if q.run("for-each-ref", "--format=%(refname) %(objectname)", ref) != ref+" "+ended {
+		return // it is no branch, or somebody else has moved it since
+	}
+	createdByCommand := q.contains(t.Start, began) && t.Branches[name] == ""
+	if createdByCommand {
+		q.run("update-ref", "-d", ref, ended)
+		return
+	}
+	q.run("update-ref", ref, t.beforeCheckout(q, name, began), ended)
 }
 
 // beforeCheckout is where a branch was before the command checked it out at a commit, perhaps with "git checkout -B".

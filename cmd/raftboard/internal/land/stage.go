@@ -88,19 +88,7 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	var entries strings.Builder
 	q := t.git.inquire(ctx)
 	for _, c := range all {
-		wanted := c.after
-		local := t.belongsToMachine(c)
-		// wanted is what the index should have for the path. byGit is true if Git LFS or a post-checkout hook wrote the file.
-		switch byGit := c.isNew() && t.isLFSHook(c.path) || t.Checkout[c.path] == c.after; {
-		// The change stays: it is the command's own, or it comes from a branch that the command has merged.
-		case !local && !byGit && bySetup[c.path].after != c.after, t.cameByMerge(q, c):
-		case byGit:
-			wanted = c.before
-		case local:
-			wanted, t.leftOut = c.before, append(t.leftOut, c.path)
-		default:
-			wanted = bySetup[c.path].before
-		}
+		wanted := t.wantedEntry(q, c, bySetup[c.path])
 		if wanted != c.after {
 			fmt.Fprintf(&entries, "%s\t%s\x00", wanted, c.path)
 		}
@@ -108,11 +96,31 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 			work = append(work, change{c.path, c.before, wanted})
 		}
 	}
-	found, err = entries.Len() > 0, cmp.Or(err, q.err)
-	if found && err == nil {
-		err = t.git.reading(entries.String()).do(ctx, "update-index", "-z", "--index-info")
+	found = entries.Len() > 0
+	err = cmp.Or(err, q.err)
+	if err != nil || !found {
+		return work, found, err
 	}
-	return work, found, err
+	return work, true, t.git.reading(entries.String()).do(ctx, "update-index", "-z", "--index-info")
+}
+
+// wantedEntry returns the mode and object that the index should have for a changed path. bySetup is what the setup did to that
+// path, if anything. A file that is left out because it belongs to this machine is noted in t.leftOut.
+func (t *tree) wantedEntry(q *inquiry, c, bySetup change) string {
+	local := t.belongsToMachine(c)
+	// byGit is true if Git LFS or a post-checkout hook wrote the file.
+	byGit := c.isNew() && t.isLFSHook(c.path) || t.Checkout[c.path] == c.after
+	byCommand := !local && !byGit && bySetup.after != c.after
+	switch {
+	case byCommand || t.cameByMerge(q, c): // what comes from a branch that the command has merged stays too
+		return c.after
+	case byGit:
+		return c.before
+	case local:
+		t.leftOut = append(t.leftOut, c.path)
+		return c.before
+	}
+	return bySetup.before
 }
 
 // belongsToMachine tells whether a change is to the settings of an agent host, or adds a file that was ignored before.

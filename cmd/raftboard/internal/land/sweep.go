@@ -81,13 +81,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	all := maps.Clone(local)
 	maps.Copy(all, remote)
 	names := slices.Sorted(maps.Keys(all))
-	items := make([]*wirepb.ReviewAnswer, len(names))
-	err = concurrent.Each(len(names), 16, func(i int) (err error) {
-		if kind, id := parseAttemptRef(b.refs() + names[i]); kind != "" {
-			items[i], err = b.readItem(ctx, id.Key)
-		}
-		return err
-	})
+	items, err := b.itemsOfRefs(ctx, names)
 	if err != nil {
 		return err
 	}
@@ -102,20 +96,23 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 		ref, commit, item := b.refs()+name, all[name], items[i]
 		kind, id := parseAttemptRef(ref)
 		goneMeanwhile := kind == landingRefs && v.refs[name] == ""
-		// A case that does not end in continue lets the ref be deleted below.
-		switch saved := workRefs + id.inRef(); {
 		// Leave the ref alone if it is not an attempt's, if its attempt still runs, or if it is gone already.
-		case kind == "" || id.holds(item.Lease) || goneMeanwhile:
+		if kind == "" || id.holds(item.Lease) || goneMeanwhile {
 			continue
-		case kind == checkRefs || isPurged(id, item):
-		case id.completed(item.Lease) && isMerged(q, v, id.noteIn(item.Review).Commit):
-		case kind == workRefs:
+		}
+		needed := isCommitNeeded(q, v, kind, id, item)
+		if needed && kind == workRefs {
 			if remote[name] == "" {
 				b.warn(ctx, b.pushLate(ctx, id, ref, commit, item))
 			}
 			continue
-		case all[saved] == "": // save the landing ref's commit as work first, because its machine may never come back
-			copies, all[saved] = append(copies, commit+":"+b.refs()+saved), commit
+		}
+		// Every other ref is deleted. A landing ref's commit that is still needed is saved as work first, because its machine may
+		// never come back.
+		saved := workRefs + id.inRef()
+		if needed && all[saved] == "" {
+			copies = append(copies, commit+":"+b.refs()+saved)
+			all[saved] = commit
 		}
 		if remote[name] != "" {
 			deletions = append(deletions, ":"+ref)
@@ -124,13 +121,40 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 			fmt.Fprintln(&forgotten, "delete", ref)
 		}
 	}
-	if q.err != nil || b.clone.moveRefs(ctx, copies...) != nil { // another worker was faster, or the next sweep does it
+	if q.err != nil {
 		return q.err
 	}
-	if err = b.clone.moveRefs(ctx, deletions...); err != nil {
+	if b.clone.moveRefs(ctx, copies...) != nil {
+		return nil // another worker was faster, or the next sweep does it
+	}
+	err = b.clone.moveRefs(ctx, deletions...)
+	if err != nil {
 		err = b.clone.moveRefs(ctx, deletions...) // it may have met another sweep
 	}
 	return errors.Join(err, b.clone.reading(forgotten.String()).do(ctx, "update-ref", "--stdin"))
+}
+
+// itemsOfRefs reads the item of each ref. The names are relative to b.refs(). The item is nil for a ref that is not an attempt's.
+func (b *Branch) itemsOfRefs(ctx context.Context, names []string) ([]*wirepb.ReviewAnswer, error) {
+	const readsAtOnce = 16
+	items := make([]*wirepb.ReviewAnswer, len(names))
+	err := concurrent.Each(len(names), readsAtOnce, func(i int) (err error) {
+		kind, id := parseAttemptRef(b.refs() + names[i])
+		if kind != "" {
+			items[i], err = b.readItem(ctx, id.Key)
+		}
+		return err
+	})
+	return items, err
+}
+
+// isCommitNeeded tells whether the commit in a ref of an ended attempt must be kept.
+func isCommitNeeded(q *inquiry, v view, kind string, id attemptID, item *wirepb.ReviewAnswer) bool {
+	if kind == checkRefs || isPurged(id, item) {
+		return false
+	}
+	landed := id.completed(item.Lease) && isMerged(q, v, id.noteIn(item.Review).Commit)
+	return !landed
 }
 
 // isMerged tells whether the branch has the commit of a done item. It does not if a person has resumed landing without

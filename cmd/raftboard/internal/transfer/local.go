@@ -72,45 +72,68 @@ func Find(paths []string, before ...File) ([]File, error) {
 // error, or once there are too many files.
 func walkApart(paths []string) ([][]File, error) {
 	var walked [][]File
-	var whole []string
-	dirOf := map[string]string{}  // by the name of a file: where its first path lies
-	common := map[string]string{} // by the last part of paths that collide: the directory above them all
-	for i, local := range paths {
+	var fullPaths []string       // of the elements of walked
+	dirOf := map[string]string{} // by the name of a file: where its first path lies
+	common := commonDirs{}
+	for _, local := range paths {
 		if len(dirOf) > attachname.MaxFiles {
 			break
 		}
 		local = asOnDisk(local)
-		whole = append(whole, filepath.Clean(cli.FromRoot(local)))
-		dir, base := filepath.Dir(whole[i]), filepath.Base(whole[i])
+		full := filepath.Clean(cli.FromRoot(local))
+		dir, base := filepath.Dir(full), filepath.Base(full)
 		found, err := Walk(local, base)
 		if err != nil {
 			return walked, err
 		}
 		walked = append(walked, found)
+		fullPaths = append(fullPaths, full)
 		for _, f := range found {
 			dirOf[f.Name] = cmp.Or(dirOf[f.Name], dir)
-			if dirOf[f.Name] != dir {
+			if dirOf[f.Name] != dir { // a path in another directory gives the same name
 				common[base] = dir
 			}
 		}
 	}
-	below := func(path string) string {
-		rel, _ := filepath.Rel(common[filepath.Base(path)], filepath.Dir(path)) // paths on different drives keep their names, and are refused
-		return cmp.Or(rel, ".")
+	for _, path := range fullPaths {
+		common.raiseAbove(path)
 	}
-	// Move each common directory upwards until all the paths that collide lie below it.
-	for _, path := range whole {
-		for base := filepath.Base(path); common[base] != "" && strings.HasPrefix(filepath.ToSlash(below(path))+"/", "../"); {
-			common[base] = filepath.Dir(common[base])
-		}
-	}
-	// Put the directories between the common one and each such path in front of the names of its files.
-	for i, path := range whole {
-		for j := 0; common[filepath.Base(path)] != "" && j < len(walked[i]); j++ {
-			walked[i][j].Name = filepath.ToSlash(filepath.Join(below(path), walked[i][j].Name))
-		}
+	for i, path := range fullPaths {
+		common.prefixNames(path, walked[i])
 	}
 	return walked, nil
+}
+
+// commonDirs maps the last part of paths that collide to the directory above them all.
+type commonDirs map[string]string
+
+func (c commonDirs) collides(path string) bool { return c[filepath.Base(path)] != "" }
+
+// wayTo returns the relative path from the common directory to the directory in which path lies.
+func (c commonDirs) wayTo(path string) string {
+	rel, _ := filepath.Rel(c[filepath.Base(path)], filepath.Dir(path)) // paths on different drives keep their names, and are refused
+	return cmp.Or(rel, ".")
+}
+
+// raiseAbove moves the common directory of a path that collides upwards, until the path lies below it.
+func (c commonDirs) raiseAbove(path string) {
+	if !c.collides(path) {
+		return
+	}
+	base := filepath.Base(path)
+	for strings.HasPrefix(filepath.ToSlash(c.wayTo(path))+"/", "../") {
+		c[base] = filepath.Dir(c[base])
+	}
+}
+
+// prefixNames puts the directories between the common one and a path that collides in front of the names of its files.
+func (c commonDirs) prefixNames(path string, files []File) {
+	if !c.collides(path) {
+		return
+	}
+	for i := range files {
+		files[i].Name = filepath.ToSlash(filepath.Join(c.wayTo(path), files[i].Name))
+	}
 }
 
 // asOnDisk returns the spelling of a path that exists on disk. It forgives two invisible mistakes: white space around the path, and

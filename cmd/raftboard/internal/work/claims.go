@@ -129,20 +129,11 @@ func (f *claimsFlags) lists(l *boardpb.Lease) bool {
 	return true
 }
 
+// claims prints the list once.
 func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f claimsFlags) error {
-	empty := "nothing is claimed"
-	switch {
-	case f.byStatus():
-		empty = "no such items"
-	case pattern != "":
-		empty += "; --free and --done show the other items"
-	}
-	view := render.View{Table: &render.Table{Empty: empty,
-		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
-	var rows []*wirepb.LeaseRow
-	rev, more := uint64(0), false
-	// With --all, a table for people ends with the number of items in each status. These counts go on past --limit.
-	counting, counts := f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, map[string]int{}
+	list := &claimList{flags: f, counting: f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, counts: map[string]int{}}
+	list.view.Table = &render.Table{Empty: f.emptyText(pattern),
+		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}
 	me := ""
 	if f.mine {
 		var err error
@@ -150,69 +141,117 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			return err
 		}
 	}
-	queries := f.queries(pattern, me)
-	pages, reads := make([]*wirepb.LeasesAnswer, len(queries)), make([]client.Read, len(queries))
-	// readPage reads the next page of query i. It asks for a full page if whole is set, and otherwise only for the rows that
-	// --limit still allows.
-	readPage := func(i int, whole bool) (err error) {
-		q := queries[i]
-		q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
-		if whole {
-			q.Limit = cli.ListPage
-		}
-		pages[i], reads[i], err = b.Leases(ctx, q, a.remote.Reading())
-		return cli.Refused(err)
-	}
-	if err := concurrent.Each(len(queries), len(queries), func(i int) error { return readPage(i, counting) }); err != nil {
+	if err := a.readClaims(ctx, b, f.queries(pattern, me), list); err != nil {
 		return err
 	}
-	for i, q := range queries {
-		// more says that an item was found beyond --limit. passedOver says that f.lists has rejected a row. The number of
-		// rows that must still be read is then unknown, so the next pages are read whole.
-		for passedOver := false; !more || counting; {
-			if q.After != "" {
-				if err := readPage(i, counting || passedOver); err != nil {
-					return err
-				}
-			}
-			answer, read := pages[i], reads[i]
-			rev = max(rev, read.Rev)
-			for _, row := range answer.GetLeases() {
-				if !f.lists(row.GetLease()) {
-					passedOver = true
-					continue
-				}
-				counts[row.GetLease().Status().Word()]++
-				more = len(rows) == int(f.limit)
-				if more {
-					continue
-				}
-				rows = append(rows, row)
-				view.Names = append(view.Names, row.GetLease().GetKey())
-				view.Table.Rows = append(view.Table.Rows, ClaimRow(row, read.TMs))
-			}
-			q.After = answer.GetNext()
-			if q.After == "" {
-				break
-			}
-		}
-	}
-	defer a.console.SayRev(rev)
-	if more {
+	defer a.console.SayRev(list.rev)
+	if list.more {
 		a.console.Warn("more leases: a larger --limit shows them")
 	}
-	addProcesses(view.Table, rows)
-	view.SetList(jsonform.Claims(rev, rows, more), "claims")
+	addProcesses(list.view.Table, list.rows)
+	list.view.SetList(jsonform.Claims(list.rev, list.rows, list.more), "claims")
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
 		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // clear the screen for each refresh
 	}
 	if !a.console.Out.Machine() && !f.byStatus() {
 		defer a.mentionUnclaimed(ctx, b, pattern)
 	}
-	if err := a.console.Out.Print(view); err != nil || !counting || len(counts) == 0 {
+	if err := a.console.Out.Print(list.view); err != nil {
 		return err
 	}
-	return a.console.Out.Print(render.View{Text: countsLine(counts)})
+	if !list.counting || len(list.counts) == 0 {
+		return nil
+	}
+	return a.console.Out.Print(render.View{Text: countsLine(list.counts)})
+}
+
+// emptyText is printed in place of a table without rows.
+func (f *claimsFlags) emptyText(pattern string) string {
+	switch {
+	case f.byStatus():
+		return "no such items"
+	case pattern != "":
+		return "nothing is claimed; --free and --done show the other items"
+	}
+	return "nothing is claimed"
+}
+
+// claimList collects the items that claims prints.
+type claimList struct {
+	flags claimsFlags
+	rows  []*wirepb.LeaseRow
+	view  render.View // the same rows, for printing
+	rev   uint64      // of the newest page
+	more  bool        // an item was found beyond --limit
+
+	// With --all, a table for people ends with the number of items in each status. These counts go on past --limit.
+	counting bool
+	counts   map[string]int
+}
+
+// wantsPages tells whether a further page could change what is printed.
+func (l *claimList) wantsPages() bool { return !l.more || l.counting }
+
+// pageLimit is the number of rows to ask for: a full page if whole is set, and otherwise those that --limit still allows.
+func (l *claimList) pageLimit(whole bool) uint32 {
+	if whole {
+		return cli.ListPage
+	}
+	const mostRows = 1000
+	room := l.flags.limit - uint32(len(l.rows))
+	return min(room, mostRows-1) + 1 // one beyond the limit shows whether there are more
+}
+
+// addPage counts the rows that the flags ask for, and lists them up to --limit. It tells whether it passed over any other row.
+func (l *claimList) addPage(page *wirepb.LeasesAnswer, read client.Read) (passedOver bool) {
+	l.rev = max(l.rev, read.Rev)
+	for _, row := range page.GetLeases() {
+		if !l.flags.lists(row.GetLease()) {
+			passedOver = true
+			continue
+		}
+		l.counts[row.GetLease().Status().Word()]++
+		l.more = len(l.rows) == int(l.flags.limit)
+		if l.more {
+			continue
+		}
+		l.rows = append(l.rows, row)
+		l.view.Names = append(l.view.Names, row.GetLease().GetKey())
+		l.view.Table.Rows = append(l.view.Table.Rows, ClaimRow(row, read.TMs))
+	}
+	return passedOver
+}
+
+// readClaims adds the answers to the list, query by query. The first pages of all queries are read at once.
+func (a *app) readClaims(ctx context.Context, b *client.Board, queries []*wirepb.LeasesQuery, list *claimList) error {
+	pages, reads := make([]*wirepb.LeasesAnswer, len(queries)), make([]client.Read, len(queries))
+	// readPage reads the next page of query i.
+	readPage := func(i int, whole bool) (err error) {
+		queries[i].Limit = list.pageLimit(whole)
+		pages[i], reads[i], err = b.Leases(ctx, queries[i], a.remote.Reading())
+		return cli.Refused(err)
+	}
+	if err := concurrent.Each(len(queries), len(queries), func(i int) error { return readPage(i, list.counting) }); err != nil {
+		return err
+	}
+	for i, q := range queries {
+		whole := list.counting
+		for list.wantsPages() {
+			if q.After != "" { // otherwise this is the first page, which was read above
+				if err := readPage(i, whole); err != nil {
+					return err
+				}
+			}
+			passedOver := list.addPage(pages[i], reads[i])
+			// Once a row was passed over, the number of rows that must still be read is unknown.
+			whole = whole || passedOver
+			q.After = pages[i].GetNext()
+			if q.After == "" {
+				break
+			}
+		}
+	}
+	return nil
 }
 
 // addProcesses inserts the columns about an item's process before the column NOTE, if the board knows where any of the items

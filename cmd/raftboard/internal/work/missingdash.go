@@ -40,38 +40,55 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	if len(args) < 2 || c.ArgsLenAtDash() >= 0 {
 		return "", false
 	}
-	// Find the word "work", the pattern and the command's first word in typed. Each search begins behind the last find,
-	// because a queue may be called "work" too.
-	afterName := slices.Index(typed, c.Name()) + 1
-	afterPattern := afterName + slices.Index(typed[afterName:], args[0]) + 1
-	start := afterPattern + slices.Index(typed[afterPattern:], args[1])
+	afterPattern, start := locateCommand(typed, c.Name(), args[0], args[1])
 	// isLine says that the whole command was given as one quoted argument.
 	name, _, isLine := strings.Cut(args[1], " ")
 	_, err := program.Find(name)
-	isCommand := err == nil || program.CorrectName([]string{name}).Argv != nil
+	nameExists := err == nil
+	isCommand := nameExists || program.CorrectName([]string{name}).Argv != nil
 	if !isCommand || start < afterPattern {
 		return "", false
 	}
-	own, command := splitOwnFlags(c, typed[start:])
-	own = slices.Concat([]string{c.Root().Name()}, typed[:start], own)
+	laterFlags, command := splitOwnFlags(c, typed[start:])
+	own := slices.Concat([]string{c.Root().Name()}, typed[:start], laterFlags)
+	patternAt := afterPattern // own has one word more in front than typed
 	// Turn a bare name into the pattern of its queue. If that word occurs twice, leave it alone, because either occurrence
 	// may be the value of a flag.
-	if !slices.Contains(own[afterPattern+1:], args[0]) {
-		own[afterPattern] = meantPattern(args[0])
+	if !slices.Contains(own[patternAt+1:], args[0]) {
+		own[patternAt] = meantPattern(args[0])
 	}
-	// If the user did type --, the parser may have taken it for the value of -I. Then give -I its usual value.
-	if at := slices.Index(own, "--"); at >= 0 {
-		if c.Flag(replaceFlag).Value.String() != "--" {
-			return "", false
-		}
-		own[at] = itemarg.Usual
+	if !replaceSwallowedDash(c, own) {
+		return "", false
 	}
 	if isLine {
 		command = append(program.Shell(command[0]), command[1:]...)
-	} else if err != nil {
+	} else if !nameExists {
 		command = program.CorrectName(command).Argv
 	}
 	return a.g.Mask(itemarg.Line(joinCorrected(c, hideToken(own), command)...)), true
+}
+
+// locateCommand returns two indexes in typed: that behind the pattern, and that of the command's first word. If that word
+// does not follow the pattern, start is less than afterPattern. Each search begins behind the last find, because a queue
+// may be called "work" too.
+func locateCommand(typed []string, verb, pattern, firstWord string) (afterPattern, start int) {
+	afterVerb := slices.Index(typed, verb) + 1
+	afterPattern = afterVerb + slices.Index(typed[afterVerb:], pattern) + 1
+	return afterPattern, afterPattern + slices.Index(typed[afterPattern:], firstWord)
+}
+
+// replaceSwallowedDash handles a -- that the user did type, but that the parser has taken for the value of -I. It gives -I
+// its usual value in own. It returns false if own has a -- that cannot be explained in this way.
+func replaceSwallowedDash(c *cobra.Command, own []string) (ok bool) {
+	at := slices.Index(own, "--")
+	if at < 0 {
+		return true
+	}
+	if c.Flag(replaceFlag).Value.String() != "--" {
+		return false
+	}
+	own[at] = itemarg.Usual
+	return true
 }
 
 // joinCorrected joins the worker's own words and the command with --. It also corrects the use of the placeholder of

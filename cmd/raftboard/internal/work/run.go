@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -155,7 +156,6 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 
 // child runs the command. Depending on how the command ends, it then completes, fails or releases the item.
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
-	var process *job.Process
 	var relay job.Relay
 	if !f.noLogs {
 		relay.Log = a.logOf(lease, nil)
@@ -176,88 +176,136 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		return a.finishFailedTransfer(ctx, f, lease, err)
 	}
 	stopCounts := job.ForwardCounts(files.in, lease)
-	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
-	if err == nil {
-		defer cleanUp()
-		cmd := program.Command(argv...)
-		// The slot is the number of a worker's parallel job. If run is itself inside such a job, the command keeps that
-		// number.
-		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"))
-		cmd.Env = append(cmd.Env, strictEnv(f.strict))
-		// Pass on stdin unless it is a terminal. If run is in the background, the command would take typed input away from the shell.
-		if !a.console.StdinTerminal {
-			cmd.Stdin = os.Stdin
-		}
-		process, err = relay.Start(guard, cmd)
-	}
-	if err != nil {
+	notStarted := func(cause error) error {
 		stopCounts()
-		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
+		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], cause), a.finish(f, lease, client.ErrStopWork))
 	}
-	var exit *job.ExitError
+	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
+	if err != nil {
+		return notStarted(err)
+	}
+	defer cleanUp()
+	process, err := relay.Start(guard, a.childCommand(f, argv, env))
+	if err != nil {
+		return notStarted(err)
+	}
+
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	// Wait for the command. Then let its running steps finish, and store those that an outage has kept from the board.
-	err = job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
-	job.StepDirOf(files.in).Finish(moving, err, files.show)
+	ending := job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
+	job.StepDirOf(files.in).Finish(moving, ending, files.show)
 	storing, stopStoring := context.WithTimeout(ctx, max(cli.LastWords, a.g.Timeout)) // unlike a worker, run does not wait out an outage
 	storePendingSteps(storing, files.in, lease, files.show)
 	stopStoring()
 	stopCounts()
 	defer a.confirmCounts(ctx, lease, job.CountFileOf(files.in, lease.For()).Read().Unsent())
 	stop()
-	if err := relay.Finish(process, err); err != nil {
+	if err := relay.Finish(process, ending); err != nil {
 		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)
 	}
-	// These are functions, because endedItself may read the item from the board.
-	exitedUnfinished := func() bool { return err == nil && f.requireFinish && !endedItself(ctx, lease) }
-	settlesItself := func() bool { return f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) }
+	return a.finishChild(ctx, f, endedChild{name: argv[0], ending: ending, files: files, relay: &relay})
+}
+
+// childCommand prepares the command's process. env is the environment from childEnv.
+func (a *app) childCommand(f *runFlags, argv, env []string) *exec.Cmd {
+	cmd := program.Command(argv...)
+	// The slot is the number of a worker's parallel job. If run is itself inside such a job, the command keeps that
+	// number.
+	cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"))
+	cmd.Env = append(cmd.Env, strictEnv(f.strict))
+	// Pass on stdin unless it is a terminal. If run is in the background, the command would take typed input away from the shell.
+	if !a.console.StdinTerminal {
+		cmd.Stdin = os.Stdin
+	}
+	return cmd
+}
+
+// endedChild is a command of run that is no longer running.
+type endedChild struct {
+	name   string // of its program
+	ending error  // nil if it has exited with 0
+	files  jobFiles
+	relay  *job.Relay
+}
+
+// exitedUnfinished tells whether the command has exited with 0 without ending its attempt, although --require-finish asks for
+// that. It may read the item from the board.
+func (c endedChild) exitedUnfinished(ctx context.Context, f *runFlags) bool {
+	return c.ending == nil && f.requireFinish && !endedItself(ctx, c.files.lease)
+}
+
+// settlesItself tells whether it is up to the command, and not to run, to complete the item. It may read the item from the
+// board.
+func (c endedChild) settlesItself(ctx context.Context, f *runFlags) bool {
+	return f.requireFinish || isAgentHost(c.name) && endedItself(ctx, c.files.lease)
+}
+
+// finishChild deals with what a command has left behind, and ends its attempt.
+func (a *app) finishChild(ctx context.Context, f *runFlags, c endedChild) error {
+	files, lease, ending := c.files, c.files.lease, c.ending
+	_, exitedBadly := errors.AsType[*job.ExitError](ending)
 	// If the user's login has gone meanwhile, the command has probably failed for that reason. So release the item instead of failing it.
-	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || exitedUnfinished()) {
-		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
+	loginGone := a.g.CheckLogin()
+	if loginGone != nil && (exitedBadly || c.exitedUnfinished(ctx, f)) {
+		return errors.Join(loginGone, a.finish(f, lease, client.ErrStopWork))
 	}
 	// A command that could not store its files has left its completion to this process, and may have failed for that alone.
 	_, left, intact := job.LeftCompletion(files.out)
-	failureExcused := intact && commandFailed(err)
-	if left && (err == nil || failureExcused) && !endedItself(ctx, lease) {
-		done, err := files.outcome(client.Done{}, err)
+	failureExcused := intact && commandFailed(ending)
+	if left && (ending == nil || failureExcused) && !endedItself(ctx, lease) {
+		done, err := files.outcome(client.Done{}, ending)
 		done, err = files.store(ctx, done, err, err != nil)
 		return a.finishStored(ctx, f, lease, done, err)
 	}
 	// In these cases, run stores no result. files.store then only deals with the files that the command has left. It returns
 	// another error than failure if it has something to say about them.
-	if err != nil || settlesItself() {
-		failure := cmp.Or[error](err, &job.UnfinishedError{})
-		if _, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure)); noted != failure {
+	if ending != nil || c.settlesItself(ctx, f) {
+		failure := cmp.Or[error](ending, &job.UnfinishedError{})
+		_, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure))
+		if noted != failure {
 			files.warn("%v", noted)
 		}
 	}
-	switch exited := err == nil || errors.As(err, &exit); {
-	case afterWait(err) != nil: // step --wait-for or --sleep has ended the command, and has printed why
-		return cmp.Or[error](a.finish(f, lease, afterWait(err)), &exitcode.Silent{Status: exitcode.State})
-	case exited && settlesItself():
+	return a.finishByEnding(ctx, f, c)
+}
+
+// finishByEnding completes, fails or releases the item, depending on how the command has ended.
+func (a *app) finishByEnding(ctx context.Context, f *runFlags, c endedChild) error {
+	lease, ending := c.files.lease, c.ending
+	exit, exitedBadly := errors.AsType[*job.ExitError](ending)
+	exited := ending == nil || exitedBadly
+	switch {
+	case afterWait(ending) != nil: // step --wait-for or --sleep has ended the command, and has printed why
+		return cmp.Or[error](a.finish(f, lease, afterWait(ending)), &exitcode.Silent{Status: exitcode.State})
+	case exited && c.settlesItself(ctx, f):
 		return a.requireFinish(ctx, f, lease, exit)
-	case err == nil:
-		if lost := relay.Unwritten(); lost != nil {
+	case ending == nil:
+		if lost := c.relay.Unwritten(); lost != nil {
 			return errors.Join(lost, a.finish(f, lease, lost))
 		}
-		return a.finishWell(ctx, f, files)
-	case errors.Is(err, client.ErrLost):
-		return a.finish(f, lease, err)
-	case errors.Is(err, context.Canceled):
-		if stopped, is := errors.AsType[*job.StoppedError](err); is && !stopped.Complete() {
-			a.console.WarnOfLoss("warning: run was interrupted%s", job.Fate(err))
-		}
-		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
-			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
-		}
+		return a.finishWell(ctx, f, c.files)
+	case errors.Is(ending, client.ErrLost):
+		return a.finish(f, lease, ending)
+	case errors.Is(ending, context.Canceled):
+		a.releaseInterrupted(f, lease, ending)
 		return ctx.Err()
-	case exited:
-		if err := a.finish(f, lease, afterRefusedChild(files.in, exit)); err != nil {
+	case exitedBadly:
+		if err := a.finish(f, lease, afterRefusedChild(c.files.in, exit)); err != nil {
 			return err
 		}
 		return &exitcode.Silent{Status: exit.Status}
 	default:
-		return errors.Join(err, a.finish(f, lease, errors.New("the command could not be waited for")))
+		return errors.Join(ending, a.finish(f, lease, errors.New("the command could not be waited for")))
+	}
+}
+
+// releaseInterrupted gives the item back after an interrupt has stopped its command.
+func (a *app) releaseInterrupted(f *runFlags, lease *client.Lease, ending error) {
+	if stopped, is := errors.AsType[*job.StoppedError](ending); is && !stopped.Complete() {
+		a.console.WarnOfLoss("warning: run was interrupted%s", job.Fate(ending))
+	}
+	if err := a.finish(f, lease, client.ErrStopWork); err != nil {
+		a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
 	}
 }
 
@@ -317,12 +365,8 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
 	}
-	if tooLarge(unread) {
-		failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
-	} else if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
-		failure = client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
-	} else if unread != nil {
-		failure = failkind.Check(errors.New("the result could not be read"))
+	if unread != nil {
+		failure = f.failureOfUnread(unread, advice)
 	}
 	var pause time.Duration
 	// Delay a failed item, because otherwise the next "run --next" would get the same item at once.
@@ -332,32 +376,60 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, withKind(failure), pause)
-	// r is nil if this process did not end the attempt. A postponement with an r is run's own, not the command's, and is
-	// reported below.
-	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil && (outcome != client.AttemptPostponed || r == nil) {
+	endedByRun := r != nil
+	// A postponement by run itself is not the command's, and is reported below.
+	postponedByRun := endedByRun && outcome == client.AttemptPostponed
+	overruled := a.overruled(ctx, f, lease, outcome, fate)
+	if overruled != nil && !postponedByRun {
 		return overruled
 	}
-	// The lease was already over: either it was lost, or the command ended it itself.
-	if r == nil && err == nil {
-		err = a.leaseLost(lease, fate)
-		if outcome != client.AttemptLost && endedItself(ctx, lease) {
-			err = &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),
-				Hint: "with --require-finish, run exits with 0 if the command completes its item"}
-		}
+	if !endedByRun && err == nil {
+		err = a.leaseWasOver(ctx, lease, outcome, fate)
 	}
 	err = errors.Join(unread, cli.Refused(err))
-	if r != nil {
-		did := map[client.AttemptOutcome]string{client.AttemptDone: "completed", client.AttemptGivenBack: "released"}[outcome]
-		how := ""
-		if _, unstored := errors.AsType[*kept.Error](failure); unstored && outcome == client.AttemptPostponed {
-			how = " without using an attempt"
-		}
-		a.console.Warn("%s %s%s  rev %d", cmp.Or(did, string(outcome)), lease.Key(), how, r.GetRev())
+	if endedByRun {
+		a.console.Warn("%s  rev %d", whatRunDid(lease.Key(), outcome, failure), r.GetRev())
 	}
 	if outcome == client.AttemptParked && tooLarge(err) {
 		a.console.Warn("to get it done, %s", advice)
 	}
 	return err
+}
+
+// failureOfUnread returns the failure to record when reading the file of --result gave the error unread. advice says what to
+// do about a result that is too large.
+func (f *runFlags) failureOfUnread(unread error, advice string) error {
+	if tooLarge(unread) {
+		return client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
+	}
+	if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
+		return client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
+	}
+	return failkind.Check(errors.New("the result could not be read"))
+}
+
+// leaseWasOver explains a lease that was over before run could end it: either it was lost, or the command ended it itself.
+func (a *app) leaseWasOver(ctx context.Context, lease *client.Lease, outcome client.AttemptOutcome, fate string) error {
+	lost := a.leaseLost(lease, fate)
+	if outcome == client.AttemptLost || !endedItself(ctx, lease) {
+		return lost
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),
+		Hint: "with --require-finish, run exits with 0 if the command completes its item"}
+}
+
+// whatRunDid says how run has ended an attempt, such as "completed claims/a".
+func whatRunDid(key string, outcome client.AttemptOutcome, failure error) string {
+	_, unstored := errors.AsType[*kept.Error](failure)
+	switch {
+	case outcome == client.AttemptDone:
+		return "completed " + key
+	case outcome == client.AttemptGivenBack:
+		return "released " + key
+	case outcome == client.AttemptPostponed && unstored:
+		return string(outcome) + " " + key + " without using an attempt"
+	}
+	return string(outcome) + " " + key
 }
 
 // overruled explains an attempt in which the command's exit status did not count, as after a cancellation or at the
