@@ -98,13 +98,10 @@ func (s *Server) enroll(ctx context.Context) error {
 	cfg, store := &s.cfg, enroll.Store(s.cfg.DataDir)
 	member := s.dir.Identity().ClusterID != ""
 	record, err := store.Record()
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err,
-			Hint: fmt.Sprintf("run this as the node's user; if this is that user, run as root: chown -R %d %q", os.Geteuid(), store.Dir())}
-	case err != nil:
-		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err, Hint: "delete that file; a member does not need it"}
-	case member && s.needsAdoption(store):
+	if err != nil {
+		return unreadableRecord(cfg.DataDir, err)
+	}
+	if member && s.needsAdoption(store) {
 		if err := s.adopt(); err != nil {
 			return err
 		}
@@ -113,21 +110,7 @@ func (s *Server) enroll(ctx context.Context) error {
 	if cfg.Enrollment.JoinString != "" {
 		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has already checked that it parses
 	}
-
-	id, _, _ := SplitToken(in.Token)
-	wantsToJoin := id != "" && !member
-	switch {
-	case wantsToJoin && (id != record.Credential || !store.HasAuthority()): // the string is new, or its first use was cut short
-		record, err = s.askToJoin(ctx, in, id)
-	case id != "" && id != record.Credential: // a member got another string than the one it joined with
-		err = s.checkSameCluster(in)
-	case member || store.HasAuthority(): // the node is enrolled already
-	case cfg.Enrollment.Init:
-		record = enroll.Record{Founder: true}
-		err = store.Found(record)
-	default:
-		err = &node.DirError{Dir: cfg.DataDir, What: "its first start was cut short", Hint: "start it again with --init, --join STRING or --join-file FILE"}
-	}
+	record, err = s.ensureAuthority(ctx, in, record, member)
 	if err != nil {
 		return err
 	}
@@ -142,6 +125,41 @@ func (s *Server) enroll(ctx context.Context) error {
 		cfg.Join = slices.Compact(slices.Sorted(slices.Values(append(cfg.Join, record.Members...))))
 	}
 	return s.issueCertificate()
+}
+
+// unreadableRecord explains why the record of the enrollment in a data directory cannot be read, and what to do.
+func unreadableRecord(dataDir string, err error) error {
+	hint := "delete that file; a member does not need it"
+	if errors.Is(err, fs.ErrPermission) {
+		hint = fmt.Sprintf("run this as the node's user; if this is that user, run as root: chown -R %d %q", os.Geteuid(), enroll.Store(dataDir).Dir())
+	}
+	return &node.DirError{Dir: dataDir, What: err.Error(), Cause: err, Hint: hint}
+}
+
+// ensureAuthority joins or founds a cluster, unless the node is enrolled already. It returns the record that holds from then on.
+// The invitation is empty if there is no join string. member says that the data directory belongs to a cluster.
+func (s *Server) ensureAuthority(ctx context.Context, in invite.Invitation, record enroll.Record, member bool) (enroll.Record, error) {
+	store := enroll.Store(s.cfg.DataDir)
+	credential, _, _ := SplitToken(in.Token)
+	hasString := credential != ""
+	stringIsNew := hasString && credential != record.Credential
+	switch {
+	case stringIsNew && member: // a member got another string than the one it joined with
+		return record, s.checkSameCluster(in)
+	case member:
+		return record, nil
+	case stringIsNew:
+		return s.askToJoin(ctx, in, credential)
+	case hasString && !store.HasAuthority(): // the first use of the string was cut short
+		return s.askToJoin(ctx, in, credential)
+	case store.HasAuthority(): // the node is enrolled, although it is no member yet
+		return record, nil
+	case s.cfg.Enrollment.Init:
+		founder := enroll.Record{Founder: true}
+		return founder, store.Found(founder)
+	}
+	return record, &node.DirError{Dir: s.cfg.DataDir, What: "its first start was cut short",
+		Hint: "start it again with --init, --join STRING or --join-file FILE"}
 }
 
 // needsAdoption tells whether a member's data directory has to go through adopt, which gives it an authority. That is so if the

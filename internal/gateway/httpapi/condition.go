@@ -163,31 +163,45 @@ func (c condition) explain(q *request, err error) error {
 	if !ok {
 		return err
 	}
-	switch res := refused.Result; {
+	res := refused.Result
+	hint, headerMayHaveFailed := c.hintFor(res)
+	if hint != "" {
+		res.Hint = hint
+	}
+	if headerMayHaveFailed && c.headerFailed(q, res) {
+		return statusError{err, http.StatusPreconditionFailed}
+	}
+	return err
+}
+
+// hintFor returns the hint for a refusal in the terms of HTTP, or "" to keep the board's hint. It also tells whether the
+// refusal is of a kind that If-Match or If-None-Match can cause.
+func (c condition) hintFor(res *boardpb.Result) (hint string, headerMayHaveFailed bool) {
+	conflict := res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT
+	switch {
 	case res.Code == boardpb.Code_CODE_WRONG_MODE && res.Field == "append":
-		res.Hint = "add an item with POST /append/" + res.Key
-		return err
+		return "add an item with POST /append/" + res.Key, false
 	case res.Code == boardpb.Code_CODE_NO_LEASE:
-		res.Hint = "claim it with POST /claims, and add ?lease= with the handle that you get"
-		return err
-	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && c.source == "if_version":
-		return err
-	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && (res.Version == 0 || res.Field == "deleted"):
-		res.Hint = "create the key with PUT and the header If-None-Match: *"
-	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
-		res.Hint = "merge with the current value, then repeat with the header If-Match: " + strconv.FormatUint(res.Version, 10)
+		return "claim it with POST /claims, and add ?lease= with the handle that you get", false
+	case conflict && c.source == "if_version":
+		return "", false
+	case conflict && (res.Version == 0 || res.Field == "deleted"):
+		return "create the key with PUT and the header If-None-Match: *", true
+	case conflict:
+		return "merge with the current value, then repeat with the header If-Match: " + strconv.FormatUint(res.Version, 10), true
 	case res.Code == boardpb.Code_CODE_RESET && c.incarnation != "":
-		res.Hint = "GET the key again, and send its new ETag in If-Match"
+		return "GET the key again, and send its new ETag in If-Match", true
 	case res.Field == "if_version":
-		res.Hint = "GET the key, and send its ETag in the header If-Match"
-		return err
-	default:
-		return err
+		return "GET the key, and send its ETag in the header If-Match", false
 	}
-	// A failed If-Match or If-None-Match gets the status 412. The source is empty if the request had no
-	// condition, or a list of tags in If-None-Match. Such a list fails only if the key is at a listed version.
-	if c.source == "" && (refused.Result.Field == "deleted" || !namesVersion(c.unwanted, stamp{q.board.Incarnation(), refused.Result.Version})) {
-		return err
+	return "", false
+}
+
+// headerFailed tells whether If-Match or If-None-Match did cause a refusal that, according to hintFor, it may have caused.
+func (c condition) headerFailed(q *request, res *boardpb.Result) bool {
+	if c.source != "" {
+		return true
 	}
-	return statusError{err, http.StatusPreconditionFailed}
+	// The request had no condition, or a list of tags in If-None-Match. Such a list fails only if the key is at a listed version.
+	return res.Field != "deleted" && namesVersion(c.unwanted, stamp{q.board.Incarnation(), res.Version})
 }

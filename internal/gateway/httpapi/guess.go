@@ -22,7 +22,7 @@ import (
 // A guess is a refused request that is being corrected. The node never sends it.
 type guess struct {
 	*request
-	target    *endpoint
+	target    *endpoint // the route that the caller probably meant; request.endpoint is the one that matched, if any
 	boardName string
 	given     []given         // the caller's fields, from the path, the query and the body alike
 	value     []byte          // the body, unless it was taken apart
@@ -122,10 +122,15 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 		g.namespace, g.changed = jsonform.Obj("pattern", fix.Pattern, "mode", fix.Mode), true
 	}
 	if inList && fix.Verb == mend.PostTo {
+		// The key is the name of a queue. The note points to the JSON members "to" and "next", which need no item's key.
 		g.note("an item's key lies below the name of its queue, as in " + fix.Key + "/1; the member to of POST /items, and next of POST /claims, need no key")
 	}
-	if inList || !cleared {
-		return cleared && fix.Call == call // we cannot rewrite a key within a list, so the fix must leave it as it is
+	if !cleared {
+		return false
+	}
+	if inList {
+		// We cannot rewrite a key within a list. So the request is shown only if the fix leaves the call as it is.
+		return fix.Call == call
 	}
 	g.notes = append(g.notes, fix.Notes...)
 	g.apply(s, call, fix)
@@ -164,13 +169,13 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 			g.put("values", "")
 		}
 		g.switchRoute("GET /keys")
-	case fix.Verb == mend.PostTo && call.Verb == mend.Post:
+	case fix.Verb == mend.PostTo && call.Verb == mend.Post: // the key is the name of a queue, so it goes into the field "to"
 		*g.find(s.name), g.changed = given{name: "to", text: fix.Key}, true
 	case fix.Verb != call.Verb:
 		g.put("key", fix.Key)
 		g.switchRoute(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
 		g.moveValueToBody()
-	case s.name == "prefix": // a prefix cannot hold a pattern, so a corrected one goes into the field pattern
+	case s.name == "prefix": // a prefix cannot hold a pattern, so a corrected one goes into the field "pattern"
 		if tidy := mend.Key(call.Key); tidy != strings.TrimSuffix(call.Key, "/") {
 			*g.find(s.name), g.changed = given{name: "pattern", text: fix.Key}, true
 		}

@@ -121,11 +121,14 @@ func membersOf(body []byte) (members []given, isObject bool) {
 // isBareValue reports whether the body of a post is the item's input itself, rather than an object
 // that describes the item.
 func (g *guess) isBareValue(body []byte, members []given) bool {
+	hasDestination := g.find("key") != nil || g.find("to") != nil
+	matchedRoute := g.endpoint != nil // false if the caller made up a path, and g.target is only our guess
 	// A body that has a member with one of these names describes the item.
 	wrappers := "value data payload input items key queue"
-	if g.find("key") != nil || g.find("to") != nil {
+	if hasDestination {
 		wrappers = "value"
-	} else if g.endpoint != nil {
+	} else if matchedRoute {
+		// A caller who knows the route means its field "to". Otherwise "to" may be data, such as an email's recipient.
 		wrappers += " to"
 	}
 	return len(body) > 0 && !slices.ContainsFunc(members, func(v given) bool { return hasWord(wrappers, v.name) })

@@ -54,8 +54,10 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 		}
 	}
 	grants, res, err := a.take(ctx, req)
-	// A cluster below feature level 3 refuses a limit on attempts. If it was below that level at an earlier try, the
-	// idempotency key now seems reused. In both cases, claim without the limit. Only bb_finish then enforces it.
+	// Two refusals make us claim again without the limit on attempts, which only bb_finish then enforces:
+	//   - ErrNotActive: the cluster is below feature level 3, and so takes no such limit.
+	//   - ErrRequestIDReused: the cluster was below that level at an earlier try of this call, which therefore claimed
+	//     without the limit. The board remembers that claim under the idempotency key, and refuses one that differs.
 	if req.MaxAttempts > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
 		req.MaxAttempts = 0
 		grants, res, err = a.Loops.Claim(ctx, a.Caller, req)

@@ -42,28 +42,53 @@ func (d *Depths) note(depth uint32) {
 	}
 }
 
+// mayBeDeep tells whether triggers may have led to an item of the agent. A nil Depths cannot rule that out.
+func (d *Depths) mayBeDeep() bool { return d == nil || d.deep.Load() }
+
+// mayHaveClaimed tells whether the agent may have got an item. A nil Depths cannot rule that out.
+func (d *Depths) mayHaveClaimed() bool { return d == nil || d.claimed.Load() }
+
 // underItem returns the context for the writes of a tool, which names the agent's item where the
 // board needs that.
-func (a *Agent) underItem(ctx context.Context, tool string, input json.RawMessage) (_ context.Context, err error) {
-	if a.Item != nil {
+func (a *Agent) underItem(ctx context.Context, tool string, input json.RawMessage) (context.Context, error) {
+	outsideLoop := tool == "bb_post" || tool == "bb_steer"
+	if a.Item != nil { // a worker started the agent, so its item is known
 		ctx = client.InJob(ctx, a.Item.Key)
-	}
-	mayBeDeep := a.Depths == nil || a.Depths.deep.Load()
-	var key string
-	// The first case is an agent that a worker started, whose item is known. In the second case we ask the
-	// board which items the agent holds, because the call may need the key or the depth of one.
-	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
-	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
-		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
-	case outsideLoop && mayBeDeep, namesItsJob(tool, input) && a.Depths.claimed.Load():
-		var items []*boardpb.Lease
-		if items, err = a.heldItems(inprocess.Patient(ctx)); len(items) == 1 {
-			ctx = client.InJob(ctx, items[0].Key)
+		writes := outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)
+		if !writes {
+			return ctx, nil
 		}
-		if len(items) > 0 && mayBeDeep {
-			key, err = a.shallowestIfDeep(inprocess.Patient(ctx), items)
-		}
+		key, err := a.ownItemIfDeep(inprocess.Patient(ctx))
+		return inheritDepth(ctx, key, err)
 	}
+	if !outsideLoop { // the board finds the item among the loop's leases
+		return ctx, nil
+	}
+	return a.underHeldItem(ctx, tool, input)
+}
+
+// underHeldItem is underItem for an agent that claims its own items. It asks the board which items the agent holds, if the
+// call may need the key or the depth of one.
+func (a *Agent) underHeldItem(ctx context.Context, tool string, input json.RawMessage) (context.Context, error) {
+	mayBeDeep := a.Depths.mayBeDeep()
+	mayNeedItem := mayBeDeep || namesItsJob(tool, input) && a.Depths.mayHaveClaimed()
+	if !mayNeedItem {
+		return ctx, nil
+	}
+	items, err := a.heldItems(inprocess.Patient(ctx))
+	if len(items) == 1 {
+		ctx = client.InJob(ctx, items[0].Key)
+	}
+	if len(items) == 0 || !mayBeDeep {
+		return ctx, err
+	}
+	key, err := a.shallowestIfDeep(inprocess.Patient(ctx), items)
+	return inheritDepth(ctx, key, err)
+}
+
+// inheritDepth returns a context whose writes inherit the depth of the item with that key. If the search for an item with a
+// depth found no key, it returns ctx and the search's error, if any.
+func inheritDepth(ctx context.Context, key string, err error) (context.Context, error) {
 	if key == "" {
 		return ctx, err
 	}

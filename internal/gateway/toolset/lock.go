@@ -127,8 +127,9 @@ func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
 // keepLocks returns the words that tell the model when its new locks end. It hands the locks that need
 // renewing to the agent's Keeper, if there is one.
 func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, item *lease.Handle) string {
-	// A lock for an item ends with that item, so drop those. A path that the agent had locked before, for no item
-	// or for another, outlasts this item.
+	// A lock that is tied to an item ends with that item and needs no renewing, so only the other locks matter below.
+	// There may be some even if this call is for an item. If the agent had locked a path before, for no item or for
+	// another, the board now ties that lock to no item, so that it outlasts both uses.
 	if locks = slices.DeleteFunc(slices.Clone(locks), func(l *boardpb.PathLock) bool { return l.Item != "" }); len(locks) == 0 {
 		return fmt.Sprintf(" until your claim of %s ends. To give them back earlier, call bb_lock with unlock.", item.Key)
 	}

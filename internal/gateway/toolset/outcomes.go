@@ -158,32 +158,49 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 // waits is usually the one that would post more. If the call asks for the status held, it returns nil as soon as an
 // item is held.
 func (a *Agent) stillRunning(ctx context.Context, b *client.Board, in claimsInput, awaited []string) (running []string, _ error) {
-	orHeld := in.Status == "held"
-	queues, failures := make([]*wirepb.QueueAnswer, len(awaited)), make([]error, len(awaited))
-	for i, read := 0, 0; i < len(awaited); i++ {
-		// The queues before the index read have been fetched. Fetch the next batch when we get there. The first
-		// batch has only one queue, because during a wait the first one is usually still running.
-		if i == read {
-			read = min(i*a.atOnce()+1, i+a.atOnce(), len(awaited))
-			var reads sync.WaitGroup
-			for n := i; n < read; n++ {
-				reads.Go(func() { queues[n], failures[n] = in.feeders.count(inprocess.Patient(ctx), a, b, awaited[n]) })
+	untilHeld := in.Status == "held"
+	replies := make([]queueReply, len(awaited))
+	fetched := 0 // how many of the replies are filled in
+	for i := range awaited {
+		if i == fetched {
+			batchSize := a.atOnce()
+			if i == 0 {
+				batchSize = 1 // during a wait, the first queue is usually still running
 			}
-			reads.Wait()
+			fetched = min(i+batchSize, len(awaited))
+			a.fetchQueues(ctx, b, in.feeders, awaited[i:fetched], replies[i:fetched])
 		}
-		queue, err := queues[i], failures[i]
-		if err != nil || orHeld && queue.Counts.GetHeld() > 0 {
+		queue, err := replies[i].queue, replies[i].err
+		if err != nil {
 			return nil, err
+		}
+		if untilHeld && queue.Counts.GetHeld() > 0 {
+			return nil, nil
 		}
 		queue.Open = false
 		if running == nil && client.MoreToCome(queue) {
 			running = awaited[i:]
 		}
-		if running != nil && !orHeld {
-			break
+		if running != nil && !untilHeld { // with untilHeld we go on, because a later queue may have a held item
+			return running, nil
 		}
 	}
 	return running, nil
+}
+
+// A queueReply is the outcome of reading the queue of one key or pattern.
+type queueReply struct {
+	queue *wirepb.QueueAnswer
+	err   error
+}
+
+// fetchQueues reads the queues of all awaited keys or patterns at the same time. It stores the reply for awaited[i] in replies[i].
+func (a *Agent) fetchQueues(ctx context.Context, b *client.Board, feeders *feederWait, awaited []string, replies []queueReply) {
+	var reads sync.WaitGroup
+	for i := range awaited {
+		reads.Go(func() { replies[i].queue, replies[i].err = feeders.count(inprocess.Patient(ctx), a, b, awaited[i]) })
+	}
+	reads.Wait()
 }
 
 func patternSummary(ctx context.Context, b *client.Board, in claimsInput) (string, error) {

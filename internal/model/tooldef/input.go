@@ -41,8 +41,9 @@ func parseSchema(text []byte) *schema {
 	return &s
 }
 
-// Decode checks a model's input against a tool's schema, and stores it in a struct. It also accepts what has only
-// one meaning, such as "5" for 5, one value for a list, and a blank for an argument that cannot be blank.
+// Decode checks a model's input against a tool's schema, and stores it in a struct. It forgives mistakes that have only
+// one meaning: it reads "5" as 5, and a single value as a list of one. An optional argument counts as left out if its
+// value is blank and does not fit the schema, such as "" for a number (see isFiller).
 // The error is a sentence for the model.
 func Decode(schemaText, input []byte, into any) error {
 	var raw json.RawMessage
@@ -185,15 +186,17 @@ func (s *schema) convertList(name string, raw json.RawMessage) (json.RawMessage,
 	return slices.Concat([]byte("["), bytes.Join(exact, []byte(",")), []byte("]")), nil
 }
 
-// isFiller reports whether a model has sent this value only because it fills in every argument.
-// converted is nil if the value does not fit the schema.
+// isFiller reports whether a model has sent this value only because it fills in every argument, needed or not.
+// converted is what convert made of the value, or nil if the value does not fit the schema.
 func (s *schema) isFiller(value, converted json.RawMessage) bool {
 	switch {
-	case converted == nil && s.Type == "string" && s.Enum == nil: // false or [] may well be a result
+	case converted == nil && s.Type == "string" && s.Enum == nil:
+		// For free text, only "" is a filler. The model may really mean false or [], for example as an item's result, so
+		// it must get an error rather than lose the value.
 		return string(value) == `""`
 	case converted == nil:
 		return Blank(value)
-	case s.Type != "array" || string(converted) == "[]":
+	case s.Type != "array" || string(converted) == "[]": // a value that fits is kept, unless it is a list of blanks
 		return false
 	}
 	// A list of blanks, such as [""], is a filler even if it fits the schema. But a list with "0" is kept, because "0" may be a

@@ -13,11 +13,11 @@ var windowsNewline = []byte("\r\n") // constant: shared, so that such lines make
 
 // Filter passes output on unchanged until the cursor moves back. It then holds the rows that may be drawn again.
 type Filter struct {
-	rows  [][]byte
-	row   int    // the index of the row that has the cursor
-	lines int    // how many lines have ended since the cursor last moved up
-	back  bool   // the next text replaces its row
-	cut   []byte // the start of an escape sequence whose rest has not come yet
+	rows  [][]byte // the rows that are held, from the top; nil while output passes straight on
+	row   int      // the index of the row that has the cursor
+	lines int      // how many lines have ended since the cursor last moved up
+	back  bool     // the next text replaces its row
+	cut   []byte   // the start of an escape sequence whose rest has not come yet
 }
 
 // Last returns a text with only the last state of each row.
@@ -83,9 +83,11 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 	case f.back && !visible: // a bar that is erased keeps its last state
 		return
 	case f.back:
+		// The text replaces its row. An earlier state of the row may have been passed on already, and cannot be taken back.
+		// So the new state begins with a carriage return, which tells a reader such as logtail.Clean to drop the earlier one.
 		f.up(0)
 		f.rows[f.row], f.back = append(f.rows[f.row][:0], '\r'), false
-	case f.rows == nil:
+	case f.rows == nil: // nothing is being redrawn, so the text is final
 		f.lines += bytes.Count(text, []byte("\n"))
 		emit(text)
 		return
@@ -144,7 +146,9 @@ func (f *Filter) newline(emit func([]byte)) {
 	// If the cursor is above the last row, it moves down to a row that the next text replaces.
 	f.back = f.row < len(f.rows)-1
 	switch {
-	case f.rows == nil: // a carriage return came before it
+	case f.rows == nil:
+		// With no rows held, Write stops at a newline only if the cursor has moved back and no text has followed. That is
+		// usually the line ending "\r\n", whose carriage return obey has swallowed, so both are passed on here.
 		emit(windowsNewline)
 	case f.back:
 		f.row++

@@ -38,35 +38,48 @@ func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder st
 	needed, _ := view.FileUsers()
 	ctx, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
-	switch store, othersHave := leaving.Attachments, slices.ContainsFunc(others, mayHaveFiles); {
-	// The node does not answer, and this node's store lacks some needed files or cannot be listed.
-	case store == nil && (s.dropPresent(ctx, view, needed) != nil || len(needed) > 0):
-		return "its store (by default the folder attachments in its data directory)", nil
-	// The node has no files that matter, or they are in a bucket, which outlives it.
-	case !mayHaveFiles(leaving), strings.HasPrefix(store.Location, "s3://"):
+
+	if leaving.Attachments == nil { // the node does not answer, so only this node's store can show that no file is lost
+		err := s.dropPresent(ctx, view, needed)
+		if err != nil || len(needed) > 0 {
+			return "its store (by default the folder attachments in its data directory)", nil
+		}
 		return "", nil
-	case store.Configured && othersHave && s.sharesStoreWith(ctx, uptime, nodes, leaving):
+	}
+	inBucket := strings.HasPrefix(leaving.Attachments.Location, "s3://") // a bucket outlives the node
+	if !mayHaveFiles(leaving) || inBucket {
 		return "", nil
-	// This node is the one that leaves. Another node will carry out the removal, and check its own store for the files then.
-	case leaving.Id == s.Member.Self.Id && othersHave:
-		return "the folder " + store.Location, nil
+	}
+	othersMayHaveFiles := slices.ContainsFunc(others, mayHaveFiles)
+	if leaving.Attachments.Configured && othersMayHaveFiles && s.sharesStoreWith(ctx, uptime, nodes, leaving) {
+		return "", nil
 	}
 	folder = "the folder " + leaving.Attachments.Location
-	var err error
 	if leaving.Id != s.Member.Self.Id {
-		err = s.dropPresent(ctx, view, needed)
+		err := s.dropPresent(ctx, view, needed)
+		return folder, s.refuseRemoval(leaving.Name, folder, len(needed), err)
 	}
-	if len(needed) == 0 {
+	// This node is the one that leaves, so what its own store has does not count.
+	if othersMayHaveFiles { // another node will carry out the removal, and check its own store for the files then
 		return folder, nil
 	}
-	message := fmt.Sprintf("node %s has the only copy of %d of the attached files, in %s", leaving.Name, len(needed), folder)
-	if err != nil {
-		message = fmt.Sprintf("node %s may have the only copy of attached files, in %s: %s", leaving.Name, folder, s.storeRefusal(err).Message)
+	return folder, s.refuseRemoval(leaving.Name, folder, len(needed), nil)
+}
+
+// refuseRemoval returns the refusal to remove a node, or nil if no file is at risk. atRisk counts the needed files that were found
+// in no store but that node's folder. listErr is the error that cut the search short, if any.
+func (s *Service) refuseRemoval(name, folder string, atRisk int, listErr error) *boardpb.Result {
+	if atRisk == 0 {
+		return nil
 	}
-	refused = refusal.New(boardpb.Code_CODE_WRONG_STATE, message,
-		"copy that folder to a store that all other nodes name in --attachments (docs/nodes.md); `raftboard node remove "+leaving.Name+" --force` removes the node anyway")
+	message := fmt.Sprintf("node %s has the only copy of %d of the attached files, in %s", name, atRisk, folder)
+	if listErr != nil {
+		message = fmt.Sprintf("node %s may have the only copy of attached files, in %s: %s", name, folder, s.storeRefusal(listErr).Message)
+	}
+	refused := refusal.New(boardpb.Code_CODE_WRONG_STATE, message,
+		"copy that folder to a store that all other nodes name in --attachments (docs/nodes.md); `raftboard node remove "+name+" --force` removes the node anyway")
 	refused.Field = "attachments"
-	return folder, refused
+	return refused
 }
 
 // sharesStoreWith tells whether node n uses the same store as the others. It needs no proof from a node whose store is down,

@@ -74,17 +74,29 @@ func (s *Service) Run(ctx context.Context) {
 // whileLeading calls work repeatedly while this node leads. The next call comes when the state changes, or when the duration that
 // work returned has passed; 0 means that only a change counts. After an error, the next call comes after retryPause.
 func (s *Service) whileLeading(ctx context.Context, what string, work func(*state.View) (time.Duration, error)) {
-	for n, failing := s.node(), false; concurrent.Sleep(ctx, sweepPause) == nil; {
+	n := s.node()
+	failing := false // the last call of work failed; only the first failure in a row may be logged
+	for concurrent.Sleep(ctx, sweepPause) == nil {
+		// Take the channels before looking at the node, so that no change is missed.
 		changed, leaderChanged := n.Changed(), n.LeaderChanged()
-		var due <-chan time.Time
 		if !n.IsLeader() {
-			changed = nil
-		} else if wait, err := work(n.View()); err != nil {
+			select {
+			case <-ctx.Done():
+			case <-leaderChanged:
+			}
+			continue
+		}
+		wait, err := work(n.View())
+		if err != nil {
 			if !failing && ctx.Err() == nil && refusalIn(err).GetCode() != boardpb.Code_CODE_UNAVAILABLE {
 				s.Logger.Warn("the leader cannot "+what+", and keeps trying", "error", err)
 			}
-			failing, changed, due = true, nil, time.After(retryPause)
-		} else if failing = false; wait > 0 {
+			wait = retryPause
+			changed = nil // a change of the state does not cut this pause short
+		}
+		failing = err != nil
+		var due <-chan time.Time
+		if wait > 0 {
 			due = time.After(wait)
 		}
 		select {
@@ -163,22 +175,26 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 
 // copyLoop copies the files of restored boards, and those from before a recovery, under this cluster's prefix.
 func (s *Service) copyLoop(ctx context.Context) {
-	var lookedAt [2]uint64
-	var again time.Time
+	type epoch struct{ term, restores uint64 }
+	var lookedIn epoch    // that of the last search that ended without an error
+	var retryAt time.Time // when to look again for missing files; zero if none is missing
 	s.whileLeading(ctx, "copy restored files", func(view *state.View) (time.Duration, error) {
 		// Look for such files in each new term, after each restore, and when it is time to look again for missing ones.
-		if now := [2]uint64{view.Term(), view.Cluster().Restores}; now != lookedAt || !again.IsZero() && !time.Now().Before(again) {
+		current := epoch{term: view.Term(), restores: view.Cluster().Restores}
+		retryIsDue := !retryAt.IsZero() && !time.Now().Before(retryAt)
+		if current != lookedIn || retryIsDue {
 			missing, err := s.copyRestored(ctx, view)
 			if err != nil {
 				return 0, err
 			}
-			lookedAt, again = now, (time.Time{})
+			lookedIn = current
+			retryAt = time.Time{}
 			if missing > 0 {
 				s.Logger.Error("the store lacks files of restored boards", "files", missing, "hint", "`raftboard attachments check` names them")
-				again = time.Now().Add(missingPause)
+				retryAt = time.Now().Add(missingPause)
 			}
 		}
-		return max(time.Until(again), 0), nil
+		return max(time.Until(retryAt), 0), nil // 0 if no retry is planned
 	})
 }
 

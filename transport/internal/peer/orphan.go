@@ -88,17 +88,18 @@ func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, er
 	}
 	// Check at the same time whether the leader is silent and whether its process is gone. Finding it silent cancels the other
 	// check.
-	either, found := context.WithCancel(ctx)
-	defer found()
+	checks, stopChecks := context.WithCancel(ctx)
+	defer stopChecks()
 	silent := make(chan bool, 1)
-	go func() { // it ends with that context
-		is := n.AwaitSilence(either)
-		silent <- is
-		if is {
-			found()
+	go func() { // it ends when the checks are stopped, at the latest
+		isSilent := n.AwaitSilence(checks)
+		silent <- isSilent
+		if isSilent {
+			stopChecks()
 		}
 	}()
-	if gone, _ := e.layer.gone(either, leader); gone || <-silent {
+	gone, _ := e.layer.gone(checks, leader)
+	if gone || <-silent {
 		return n.Orphan(leader), nil
 	}
 	return node.Orphan{}, ctx.Err()

@@ -39,7 +39,9 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	})
 	if at >= 0 {
 		log := outputOf(b, actor, all[at])
-		out.Generation, out.More = all[at].Log.Generation, mayPrint(all[at], log, nowMs(b), at == 0)
+		newest := at == 0
+		out.Generation = all[at].Log.Generation
+		out.More = mayPrint(all[at], log, nowMs(b), newest)
 		addPieces(out, q, log)
 	} else if q.Attempt > 0 { // a missing generation is no error: a client that follows the output goes on with the next one
 		return hint.Set(refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s lists no attempt %d", q.Key, q.Attempt), ""),
@@ -70,27 +72,46 @@ type streamReader struct {
 	midLine bool
 }
 
+// A readMode says in which form a streamReader returns a piece.
+type readMode int
+
+const (
+	asBytes     readMode = iota
+	asFinalText          // cleaned text, after which the stream has no more output
+	asTextSoFar          // cleaned text that leaves an incomplete character or escape sequence for the next piece
+)
+
+// addPieces adds to out the output that the client lacks, and the offsets from which to ask next time.
 func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.AttemptLog) {
-	// In both maps, true stands for stdout and false for stderr.
-	readers := map[bool]*streamReader{true: {next: q.FromStdout}, false: {next: q.FromStderr}}
-	ends := map[bool]uint64{true: log.GetStdoutBytes(), false: log.GetStderrBytes()}
+	stdout, stderr := streamReader{next: q.FromStdout}, streamReader{next: q.FromStderr}
+	stdoutEnd, stderrEnd := log.GetStdoutBytes(), log.GetStderrBytes()
 	if log.GetStdoutIsResult() {
-		ends[true] = 0
+		stdoutEnd = 0
 	}
 	// An empty piece is added at the end of each stream, so that output which was dropped after the last stored piece is reported
 	// too.
-	for _, stored := range slices.Concat(log.GetOutput(), []*boardpb.Output{{Stdout: true, Offset: ends[true]}, {Offset: ends[false]}}) {
-		piece := readers[stored.Stdout].read(stored, q.Raw, out.More || logtail.End(stored) < ends[stored.Stdout])
+	endPieces := []*boardpb.Output{{Stdout: true, Offset: stdoutEnd}, {Offset: stderrEnd}}
+	for _, stored := range slices.Concat(log.GetOutput(), endPieces) {
+		reader, end := &stderr, stderrEnd
+		if stored.Stdout {
+			reader, end = &stdout, stdoutEnd
+		}
+		mode := asFinalText
+		if q.Raw {
+			mode = asBytes
+		} else if out.More || logtail.End(stored) < end {
+			mode = asTextSoFar
+		}
+		piece := reader.read(stored, mode)
 		if piece.Dropped > 0 || piece.Text != "" || len(piece.Data) > 0 {
 			out.Pieces = append(out.Pieces, piece)
 		}
 	}
-	out.NextStdout, out.NextStderr = readers[true].next, readers[false].next
+	out.NextStdout, out.NextStderr = stdout.next, stderr.next
 }
 
-// read returns the part of a stored piece that the client lacks: as bytes if raw is set, and otherwise as cleaned text. more says
-// that further output may follow, so the text leaves an incomplete character or escape sequence for the next piece.
-func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogPiece {
+// read returns the part of a stored piece that the client lacks.
+func (r *streamReader) read(stored *boardpb.Output, mode readMode) *wirepb.LogPiece {
 	piece := &wirepb.LogPiece{Stdout: stored.Stdout}
 	if stored.Offset > r.next+uint64(len(r.pending)) {
 		piece.Dropped, *r = stored.Offset-r.next, streamReader{next: stored.Offset}
@@ -100,12 +121,12 @@ func (r *streamReader) read(stored *boardpb.Output, raw, more bool) *wirepb.LogP
 		r.midLine = stored.Data[skipped-1] != '\n'
 	}
 	data, r.pending = slices.Concat(r.pending, data), nil
-	if more && !raw {
+	if mode == asTextSoFar {
 		settled := logtail.Settled(data)
 		data, r.pending = data[:settled], data[settled:]
 	}
 	r.next += uint64(len(data))
-	if raw || len(data) == 0 {
+	if mode == asBytes || len(data) == 0 {
 		piece.Data = data
 		return piece
 	}
