@@ -11,11 +11,21 @@ import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
 import { systemUser } from "./user-name.js";
 
 const FIRST_TRY_MS = 2000;
+/** A try gets at least this patience, even at the end of the call's time, unless the first try got less. */
+const LEAST_PATIENCE_MS = 500;
+const MAX_PATIENCE_DOUBLINGS = 4;
+/** The node must give up waiting for a leader before the try ends. Only its answer can show that nothing was done. */
+const LEADER_WAIT_SHARE = 0.6;
 /** A call that has been failing for this long warns, and keeps trying. */
 const QUIET_MS = 10_000;
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_IN_FLIGHT = 64;
 const SLOWEST_BYTES_PER_MS = 20;
+const TOO_MANY_REQUESTS = 429;
+/** After these refusals, another node may do better. */
+const WORTH_ANOTHER_NODE = ["unavailable", "read_timeout", "slow_reader"];
+/** A node gives these refusals without looking up the idempotency key, so they do not show whether an earlier try was applied. */
+const HIDES_EARLIER_TRIES = ["unauthenticated", "reset", "internal"];
 
 /** An empty `idempotencyKey` sends none, for a request that is safe to repeat. */
 export interface Call extends RequestOptions {
@@ -46,6 +56,48 @@ export const BEST_EFFORT: Call = { timeoutMs: 3000, persists: () => false };
 export const randomName = () => randomBytes(12).toString("hex");
 
 const printWarning = (message: string) => console.error(`raftboard: ${message}`);
+
+/** What the tries of one call have shown so far, and how much time they have. */
+class Tries {
+  /** Includes the try that is under way. */
+  count = 0;
+  /** A try of a write may have reached a node, and got no clear answer. */
+  inDoubt = false;
+  /** The last failure of each node. */
+  readonly causes = new Map<Endpoint, NodeJS.ErrnoException>();
+  #silences = 0;
+  /** The time that tries have taken, up to `waitMs`. It does not count against the timeout. */
+  #waitedMs = 0;
+
+  constructor(
+    readonly began: number,
+    readonly timeoutMs: number,
+    readonly waitMs: number,
+    readonly firstTryMs: number,
+  ) {}
+
+  get deadline(): number {
+    return this.began + this.#waitedMs + this.timeoutMs;
+  }
+
+  /** From this moment on, a call that still fails warns. */
+  get quietUntil(): number {
+    return this.began + this.#waitedMs + Math.min(this.timeoutMs, QUIET_MS);
+  }
+
+  /** Each silent try doubles the patience of the next. */
+  patienceMs(leftMs: number): number {
+    const doubledMs = this.firstTryMs * 2 ** Math.min(this.#silences, MAX_PATIENCE_DOUBLINGS);
+    return Math.max(Math.min(doubledMs, leftMs), Math.min(this.firstTryMs, LEAST_PATIENCE_MS));
+  }
+
+  noteFailure(endpoint: Endpoint, exchange: Exchange, sentAt: number, cause: Error): void {
+    this.causes.set(endpoint, cause);
+    this.#waitedMs = Math.min(this.#waitedMs + now() - sentAt, this.waitMs);
+    if (mayHaveRun(exchange, cause) && exchange.method !== "GET") this.inDoubt = true;
+    if (cause instanceof Silence) this.#silences++;
+  }
+}
 
 export class Session {
   readonly access: Access;
@@ -147,26 +199,26 @@ export class Session {
     }
   }
 
-  /**
-   * Tries the nodes in turn until one gives a final answer or the time is up. Each silent try doubles the patience of the next.
-   * A write is in doubt once a try may have reached a node and got no clear answer.
-   */
+  /** Tries the nodes in turn until one gives a final answer or the time is up. */
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
     const { body, signal, timeoutMs = this.timeoutMs } = call;
-    const [endpoints, onBoard, target] = [this.#members.endpoints, !path.startsWith("/"), this.#target(path, call)];
+    const { endpoints } = this.#members;
+    const onBoard = !path.startsWith("/");
+    const target = this.#target(path, call);
     const waitMs = (call.waitMs ?? 0) + (body?.length ?? 0) / SLOWEST_BYTES_PER_MS;
     const firstTryMs = Math.min(call.urgentMs ?? Infinity, FIRST_TRY_MS, timeoutMs / endpoints.length);
-    const causes = new Map<Endpoint, NodeJS.ErrnoException>();
-    let [inDoubt, silences, waited] = [false, 0, 0];
-    for (let tries = 1; ; tries++) {
+    const tries = new Tries(began, timeoutMs, waitMs, firstTryMs);
+    while (true) {
+      tries.count++;
       signal?.throwIfAborted();
-      const [endpoint, sentAt, seenRev, token] = [endpoints[0] as Endpoint, now(), this.rev, this.access.token];
-      const leftMs = call.persists?.() ? Infinity : began + waited + timeoutMs - sentAt;
-      const patienceMs = Math.max(Math.min(firstTryMs * 2 ** Math.min(silences, 4), leftMs), Math.min(firstTryMs, 500));
-      // The node must give up waiting for a leader before this try ends. Only its answer can show that nothing was done.
-      const headers = this.#headers(call, onBoard, waitMs + patienceMs * 0.6);
+      const endpoint = endpoints[0] as Endpoint;
+      const [sentAt, seenRev, token] = [now(), this.rev, this.access.token];
+      const leftMs = call.persists?.() ? Infinity : tries.deadline - sentAt;
+      const patienceMs = tries.patienceMs(leftMs);
+      const headers = this.#headers(call, onBoard, waitMs + patienceMs * LEADER_WAIT_SHARE);
       headers["raftboard-known-members"] = endpoint.membersVersion;
       const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal };
+
       let cause: Error;
       try {
         const reply = await endpoint.send(exchange);
@@ -182,43 +234,68 @@ export class Session {
         if (error === this.#lostWrites) throw error;
         cause = error as Error;
       }
-      causes.set(endpoint, cause);
-      waited = Math.min(waited + now() - sentAt, waitMs);
-      const refusal = cause instanceof RaftboardError ? cause.details : undefined;
-      const unanswered = refusal ? refusal.proposed === "unknown" : exchange.sent && !(cause instanceof WrongServer);
-      if (unanswered && method !== "GET") inDoubt = true;
-      if (lane) lane.unanswered ||= inDoubt;
-      if (cause instanceof Silence) silences++;
-      if (!refusal || refusal.code === "unauthenticated") this.access.reload();
-      if (token !== this.access.token) continue; // The token has been replaced since this try, so the new one is tried at once.
 
-      const limited = refusal?.status === 429;
-      const isTemporary = !refusal || limited || ["unavailable", "read_timeout", "slow_reader"].includes(refusal.code);
-      // The refusal is final, except that each node gets one try at reaching the attachment store.
-      if (!isTemporary && !(refusal.code === "store_unavailable" && tries < endpoints.length)) {
-        // A node gives these answers without looking up the idempotency key, so they do not show whether an earlier try was applied.
-        if (inDoubt && ["unauthenticated", "reset", "internal"].includes(refusal.code)) throw this.#unavailable(causes, inDoubt, call);
-        if (refusal.code !== "unauthenticated" || !this.access.origin) throw cause;
-        throw new RaftboardError({ ...refusal, hint: `the token comes from ${this.access.origin}: log in with a new string` });
-      }
-      // If no node has ever answered and every URL leads to a wrong server, the settings are wrong, and waiting would not help.
+      tries.noteFailure(endpoint, exchange, sentAt, cause);
+      if (lane) lane.unanswered ||= tries.inDoubt;
+      if (!(cause instanceof RaftboardError) || cause.details.code === "unauthenticated") this.access.reload();
+      if (token !== this.access.token) continue; // The token has been replaced since this try, so the new one is tried at once.
+      if (cause instanceof RaftboardError && this.#isFinal(cause, tries)) throw this.#finalError(cause, tries, call);
       if (!this.#answeredAt && cause instanceof WrongServer) await this.#members.checkSpares();
-      if (!this.#answeredAt && !inDoubt && endpoints.every((one) => causes.get(one) instanceof WrongServer)) {
-        throw failure("bad_request", describe(causes), "check the URLs, and the login or cacert", { field: "url" });
-      }
+      this.#throwIfMisconfigured(tries);
+
+      const limited = isRateLimit(cause);
       if (!limited) this.#members.moveOn(endpoint);
-      if (now() >= began + waited + timeoutMs && (tries >= endpoints.length || leftMs < 0)) {
-        if (!call.persists?.()) throw limited && !inDoubt ? cause : this.#unavailable(causes, inDoubt, call);
+      if (this.#isOutOfTime(tries, leftMs) && !call.persists?.()) {
+        throw limited && !tries.inDoubt ? cause : this.#unavailable(tries, call);
       }
-      if (tries >= endpoints.length && now() >= began + waited + Math.min(timeoutMs, QUIET_MS)) {
-        this.warnSeldom("outage", `${describe(causes)}; the client keeps trying${refusal ? "" : `; ${this.#remedy()}`}`);
-      }
-      const askedMs = limited ? Math.min(refusal.retry_after_ms ?? 0, timeoutMs) : 0;
-      if (limited || tries % endpoints.length === 0) await pause(askedMs + backoff(tries / endpoints.length - 1), signal);
+      this.#warnOfOutage(tries, cause);
+      const endsRound = tries.count % endpoints.length === 0;
+      if (limited || endsRound) await pause(askedPauseMs(cause, timeoutMs) + backoff(tries.count / endpoints.length - 1), signal);
     }
   }
 
-  #unavailable(causes: Map<Endpoint, Error>, inDoubt: boolean, call: Call): RaftboardError {
+  #hasTriedEveryNode(tries: Tries): boolean {
+    return tries.count >= this.#members.endpoints.length;
+  }
+
+  /** Whether a refusal ends the call. */
+  #isFinal(refusal: RaftboardError, tries: Tries): boolean {
+    const { code } = refusal.details;
+    if (isRateLimit(refusal) || WORTH_ANOTHER_NODE.includes(code)) return false;
+    // Each node gets one try at reaching the attachment store.
+    if (code === "store_unavailable") return this.#hasTriedEveryNode(tries);
+    return true;
+  }
+
+  /** What the caller gets for a final refusal. */
+  #finalError(refusal: RaftboardError, tries: Tries, call: Call): RaftboardError {
+    const { code } = refusal.details;
+    if (tries.inDoubt && HIDES_EARLIER_TRIES.includes(code)) return this.#unavailable(tries, call);
+    if (code !== "unauthenticated" || !this.access.origin) return refusal;
+    return new RaftboardError({ ...refusal.details, hint: `the token comes from ${this.access.origin}: log in with a new string` });
+  }
+
+  /** If no node has ever answered and every URL leads to a wrong server, the settings are wrong, and waiting would not help. */
+  #throwIfMisconfigured({ causes, inDoubt }: Tries): void {
+    if (this.#answeredAt || inDoubt) return;
+    if (this.#members.endpoints.every((one) => causes.get(one) instanceof WrongServer)) {
+      throw failure("bad_request", describe(causes), "check the URLs, and the login or cacert", { field: "url" });
+    }
+  }
+
+  /** The first round goes on past the deadline, until a try has begun after it. `leftMs` is the time left when the last try began. */
+  #isOutOfTime(tries: Tries, leftMs: number): boolean {
+    return now() >= tries.deadline && (this.#hasTriedEveryNode(tries) || leftMs < 0);
+  }
+
+  #warnOfOutage(tries: Tries, cause: Error): void {
+    const isOutage = this.#hasTriedEveryNode(tries) && now() >= tries.quietUntil;
+    if (!isOutage) return;
+    const advice = cause instanceof RaftboardError ? "" : `; ${this.#remedy()}`;
+    this.warnSeldom("outage", `${describe(tries.causes)}; the client keeps trying${advice}`);
+  }
+
+  #unavailable({ causes, inDoubt }: Tries, call: Call): RaftboardError {
     if (!inDoubt) return failure("unavailable", describe(causes), `nothing was done: ${this.#remedy()}`, { proposed: "no" });
     const hint = "a try may have been done: read first, or repeat the call with details.idempotency_key as its idempotencyKey";
     return failure("unavailable", describe(causes), hint, { proposed: "unknown", idempotency_key: call.idempotencyKey });
@@ -278,6 +355,22 @@ export class Session {
     while (names.length) await this.send("POST", "lanes/forget", { body: { lanes: names.splice(0, 256) }, idempotencyKey: "" });
     this.#members.close();
   }
+}
+
+/** Whether a node may have carried out a try that failed. */
+function mayHaveRun(exchange: Exchange, cause: Error): boolean {
+  if (cause instanceof RaftboardError) return cause.details.proposed === "unknown";
+  return Boolean(exchange.sent) && !(cause instanceof WrongServer);
+}
+
+function isRateLimit(cause: Error): boolean {
+  return cause instanceof RaftboardError && cause.details.status === TOO_MANY_REQUESTS;
+}
+
+/** How long a node or a proxy has asked the client to wait, but at most `limitMs`. */
+function askedPauseMs(cause: Error, limitMs: number): number {
+  if (!(cause instanceof RaftboardError && isRateLimit(cause))) return 0;
+  return Math.min(cause.details.retry_after_ms ?? 0, limitMs);
 }
 
 function describe(causes: Map<Endpoint, NodeJS.ErrnoException>): string {

@@ -17,6 +17,8 @@ from ._graph_records import Records, digest, retried
 from ._graph_storage import Changed, Row
 from ._records import Object
 
+_ABOVE_ALL_POSITIONS = "z"  # A position has only hexadecimal digits.
+
 
 def position(checkpoint_id: str) -> str:
     """Turn a checkpoint's id into a name that sorts the newest first, because the board lists in ascending order."""
@@ -34,6 +36,47 @@ def checkpoints(rows: list[Row]) -> list[list[Row]]:
     """Return each checkpoint with its tasks, newest first. Tasks can arrive before their checkpoint."""
     groups = (list(group) for _, group in groupby(rows, lambda row: row.name.rpartition("/")[0]))
     return sorted((group for group in groups if group[0].name.endswith("/checkpoint")), key=lambda g: position_of(g[0]))
+
+
+class _History:
+    """The checkpoints of a thread, from their members `about`, which must come newest first."""
+
+    def __init__(self, abouts: list[Object]) -> None:
+        self.latest: dict[str, str] = {}  # The id of the newest checkpoint, by namespace.
+        self._deltas: dict[str, set[str]] = {}  # The delta channels, by namespace.
+        for about in abouts:
+            self._deltas.setdefault(about["namespace"], set()).update(about["deltas"])
+            self.latest.setdefault(about["namespace"], about["id"])
+        self._by_id = {(about["namespace"], about["id"]): about for about in abouts}
+
+    def survivors(self, runs: frozenset[str] | None) -> set[tuple[str, str]]:
+        """Return the namespace and id of each checkpoint that stays, for its own sake or for a descendant's.
+
+        Without `runs`, the latest checkpoint of each namespace stays. With `runs`, those of other runs stay.
+        """
+        chosen = set[tuple[str, str]]()
+        sources = set[tuple[str, str, str]]()
+        for (namespace, checkpoint_id), about in self._by_id.items():
+            stays = (checkpoint_id == self.latest[namespace]) if runs is None else (about["run"] not in runs)
+            if not stays:
+                continue
+            chosen.add((namespace, checkpoint_id))
+            for channel in self._deltas[namespace]:
+                self._add_sources(sources, about, channel)
+        return chosen | {(namespace, checkpoint_id) for namespace, checkpoint_id, _ in sources}
+
+    def _add_sources(self, sources: set[tuple[str, str, str]], about: Object, channel: str) -> None:
+        """Add a checkpoint and its ancestors, back to the nearest that has the value of a delta channel.
+
+        An entry has a namespace, a checkpoint's id and the channel. The walk ends where an earlier one has been.
+        """
+        namespace = about["namespace"]
+        current: Object | None = about
+        while current and (namespace, current["id"], channel) not in sources:
+            sources.add((namespace, current["id"], channel))
+            if channel in current["channels"]:
+                return
+            current = self._by_id.get((namespace, current["parent"]))
 
 
 class Thread(Records):
@@ -97,27 +140,17 @@ class Thread(Records):
             await retried(lambda: self.remove(choose, everything))
 
     async def _unneeded(self, rows: list[Row], runs: frozenset[str] | None) -> list[Row]:
-        # `needed` below collects the checkpoints that stay. An entry has a namespace, a checkpoint's id, and the delta
-        # channel for which that checkpoint is needed, or None if it stays for its own sake.
-        abouts = [await self.load(group[0], "about") for group in checkpoints(rows)]
-        deltas, latest = dict[str, set[str]](), dict[str, str]()
-        for about in abouts:
-            deltas.setdefault(about["namespace"], set()).update(about["deltas"])
-            latest.setdefault(about["namespace"], about["id"])
-        by_id = {(about["namespace"], about["id"]): about for about in abouts}
-        needed = set[tuple[str, str, str | None]]()
-        for (space, at), about in by_id.items():
-            # Without `runs`, the latest checkpoint of each namespace stays. With `runs`, those of other runs stay.
-            if at == latest[space] if runs is None else about["run"] not in runs:
-                needed.add((space, at, None))
-                for channel in deltas[space]:  # It needs its ancestors back to the last one with the channel's value.
-                    older: Object | None = about
-                    while older and (space, older["id"], channel) not in needed:
-                        needed.add((space, older["id"], channel))
-                        older = None if channel in older["channels"] else by_id.get((space, older["parent"]))
-        kept = {self.folder_of(space, at) for space, at, _ in needed}
-        newest = {digest(space): position(at) for space, at in latest.items()}
-        # Tasks that are newer than the newest checkpoint stay, because their checkpoint is still being stored.
-        # A newer position is a smaller one. "z" is above all positions, for a namespace without a checkpoint yet.
-        arrived = (row for row in rows if position_of(row) >= newest.get(row.name.split("/")[2], "z"))
-        return [row for row in arrived if row.name.rpartition("/")[0] not in kept]
+        """Return the records of the checkpoints that do not survive, with those of their tasks."""
+        history = _History([await self.load(group[0], "about") for group in checkpoints(rows)])
+        kept_folders = {self.folder_of(*survivor) for survivor in history.survivors(runs)}
+        newest = {digest(namespace): position(checkpoint_id) for namespace, checkpoint_id in history.latest.items()}
+
+        def awaits_checkpoint(row: Row) -> bool:
+            """Whether this is a task whose checkpoint is still being stored, so that it must stay.
+
+            Such a task is newer than all checkpoints of its namespace, if any. A newer position is a smaller one.
+            """
+            namespace_digest = row.name.split("/")[2]
+            return position_of(row) < newest.get(namespace_digest, _ABOVE_ALL_POSITIONS)
+
+        return [row for row in rows if not awaits_checkpoint(row) and row.name.rpartition("/")[0] not in kept_folders]

@@ -51,6 +51,8 @@ QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goe
 
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
+# After these answers, another node may do better.
+_WORTH_ANOTHER_NODE = ("unavailable", "read_timeout", "slow_reader")
 
 
 class Throttled(OSError):
@@ -307,8 +309,12 @@ class Call:
                 self._renewing.cancel()
 
     async def _try_nodes(self) -> Object:
-        session, tries, timeouts = self.session, 0, 0
-        began = now()
+        """Try the nodes in turn until one gives a final answer or the time is up.
+
+        A round has one try for each node. Within a round there is no pause, unless a node asks for one.
+        """
+        session, began = self.session, now()
+        tries = timeouts = 0
         answer: Object = {}
         without_store: dict[Node, Object] = {}
         while now() < self.deadline and not self._misconfigured():
@@ -320,52 +326,73 @@ class Call:
                 answer = await self._try(node, self._patience(timeouts))
             except OSError as error:
                 self.causes[node], answer = error, {}
-                pause = backoff(rounds) if ends_round else 0
+                pause = backoff(rounds) + _asked_pause(error) if ends_round else 0
                 timeouts += isinstance(error, TimeoutError)
-                if pause and isinstance(error, Throttled):
-                    pause += error.retry_after
-                session.members.move_on(node)
-                if self._misconfigured():
-                    await session.members.await_spares()
-                elif rounds and began + QUIET_TIME < now() < self.deadline:
-                    session.warn_of_outage(node, str(error) or "no answer")
+                await self._move_on_after_error(node, error, rounds, began)
             else:
-                if not (code := answer.get("code")):
+                code = answer.get("code")
+                if not code:
                     return answer
                 pause = backoff(rounds) if ends_round else 0
-                if self.request.plainer and (code == "too_large" or _features.is_unknown_to_node(Error(answer))):
-                    plainer = self.request.plainer(Error(answer))
-                    if plainer != self.request.body:
-                        self.request = replace(self.request, body=plainer)
-                        continue
-                # Record the refusal as this node's cause, unless that would hide an earlier try that is in doubt.
-                if not (self.in_doubt and node in self.causes and _only_this_try_failed(answer)):
-                    self.causes[node] = refusal(answer)
-                if code == "unauthenticated":
-                    session.reload_token()
-                    if session.token != token:
-                        continue
+                if self._switch_to_plainer_body(answer):
+                    continue
+                self._note_refusal(node, answer)
+                if code == "unauthenticated" and self._switch_to_new_token(token):
+                    continue
+
                 if code == "limit_requests":
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
-                elif code in ("unavailable", "read_timeout", "slow_reader"):
-                    session.members.move_on(node)
-                    if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
-                        session.warn_of_outage(node, answer["message"])
+                elif code in _WORTH_ANOTHER_NODE:
+                    self._move_on_after_refusal(node, answer, rounds)
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
                     without_store[node] = answer
                     if len(without_store) >= len(session.nodes):  # The cluster has no store only if all say so.
-                        # Prefer the answer of a node that has a store, because False sorts before True.
-                        return min(without_store.values(), key=lambda said: said.get("field") == "no_store")
+                        return _best_store_refusal(without_store)
                     session.members.move_on(node)
-                elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
-                    # An earlier try may have been applied, and this refusal does not tell. So the outcome is unknown.
-                    break
+                elif self.in_doubt and _hides_earlier_tries(answer):
+                    raise self._failure()  # The outcome is unknown.
                 else:
                     return answer
             await asyncio.sleep(min(pause, self.deadline - now()))
         if answer.get("code") == "limit_requests" and not self.in_doubt:
             return answer
         raise self._failure()
+
+    async def _move_on_after_error(self, node: Node, error: OSError, rounds: int, began: float) -> None:
+        """Leave a node that gave no answer. `rounds` counts the full rounds of this call, which started at `began`."""
+        self.session.members.move_on(node)
+        if self._misconfigured():  # The call is about to give up, unless a spare answers.
+            await self.session.members.await_spares()
+        elif rounds and began + QUIET_TIME < now() < self.deadline:
+            self.session.warn_of_outage(node, str(error) or "no answer")
+
+    def _move_on_after_refusal(self, node: Node, answer: Object, rounds: int) -> None:
+        self.session.members.move_on(node)
+        if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
+            self.session.warn_of_outage(node, answer["message"])
+
+    def _switch_to_plainer_body(self, answer: Object) -> bool:
+        """Use a plainer body if the node found this one too large or too new. Return whether the body has changed."""
+        if not self.request.plainer:
+            return False
+        if answer["code"] != "too_large" and not _features.is_unknown_to_node(Error(answer)):
+            return False
+        plainer = self.request.plainer(Error(answer))
+        if plainer == self.request.body:
+            return False
+        self.request = replace(self.request, body=plainer)
+        return True
+
+    def _switch_to_new_token(self, refused: str) -> bool:
+        """Reload the token, and return whether it differs from the refused one."""
+        self.session.reload_token()
+        return self.session.token != refused
+
+    def _note_refusal(self, node: Node, answer: Object) -> None:
+        """Record a refusal as the node's cause, unless that would hide an earlier try that is in doubt."""
+        if self.in_doubt and node in self.causes and _only_this_try_failed(answer):
+            return
+        self.causes[node] = refusal(answer)
 
     def _patience(self, timeouts: int) -> float:
         """Return the seconds that the next try may go without progress.
@@ -475,6 +502,21 @@ class Call:
         elif self._misconfigured():
             advice = "check url, cacert and server_name"
         return NotDone.make("unavailable", message, f"nothing was done: {advice}{self.session.config.passed_over}")
+
+
+def _asked_pause(error: OSError) -> float:
+    """Return the seconds that a proxy has asked the client to wait."""
+    return error.retry_after if isinstance(error, Throttled) else 0
+
+
+def _best_store_refusal(answers: dict[Node, Object]) -> Object:
+    """Prefer the answer of a node that has a store. `min` does so because False sorts before True."""
+    return min(answers.values(), key=lambda answer: answer.get("field") == "no_store")
+
+
+def _hides_earlier_tries(answer: Object) -> bool:
+    """Whether a refusal leaves open if an earlier try was applied."""
+    return answer["code"] in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"
 
 
 def _only_this_try_failed(answer: Object) -> bool:

@@ -29,6 +29,7 @@ class Try:
         self._patience, self._crowded_patience = patience, crowded_patience
         self._began = now()
         self.excused = 0.0  # The time that went into transfers, which does not count against the call's timeout.
+        self._counted_until = self._began  # During an exchange, `excused` is up to date until this moment.
 
     async def connect(self) -> Connection:
         if idle := self._node.take_idle():
@@ -74,34 +75,45 @@ class Try:
 
         Meanwhile, add the time of transfers to `excused`.
         """
-        # `counted` is the moment up to which `excused` is up to date. `moved` is when the try last made progress, or
-        # for a long poll the end of its wait.
-        node, counted = self._node, self._began
+        self._counted_until = self._began
         while True:
+            # `moved` is when the try last made progress, or for a long poll the end of its wait.
             moved = max(self._began, connection.moved_at())
             if connection.arriving:
                 on_arriving(connection.arriving)
             elif wait:
                 moved = max(moved, self._began + wait)
-            # Up to this moment, the try's time does not count against the call's timeout.
-            alive = moved if connection.is_large else counted
+
             if moved > now():  # This is a long poll, so only a probe can tell whether the node hangs.
-                alive = counted = now()
+                self._counted_until = now()  # The wait is no transfer. The call itself allows for it.
                 if now() - self._began >= PROBE_TIME and not await self._lives(PROBE_TIME):
                     return
             elif now() - moved >= self._patience:
-                # The try has run out of patience. It goes on if other transfers explain that. It also goes on if a
-                # large transfer may still be moving unseen, for up to `unseen` seconds, and the node is alive.
-                unseen = STALL_TIME if connection.arriving else connection.request_bytes / LEAST_RATE
-                if not self._crowded_out(moved):
-                    may_move_unseen = connection.is_large and now() - moved < unseen
-                    if not (may_move_unseen and await self._lives(self._patience)):
-                        return
-                alive = max(node.heard_at, node.transfer_moved_at())
-            self.excused += max(alive - counted, 0)
-            counted = max(counted, alive)
+                if not await self._delay_is_explained(connection, moved):
+                    return
+                self._excuse_until(max(self._node.heard_at, self._node.transfer_moved_at()))
+            elif connection.is_large:
+                self._excuse_until(moved)
+
             left = moved + self._patience - now()
             await asyncio.sleep(left if 0 < left < LOOK_EVERY else LOOK_EVERY)
+
+    async def _delay_is_explained(self, connection: Connection, moved: float) -> bool:
+        """Whether a try that has run out of patience may go on.
+
+        It may if other transfers crowd it out, or if its own large transfer may be moving unseen and the node is alive.
+        """
+        if self._crowded_out(moved):
+            return True
+        longest_unseen = STALL_TIME if connection.arriving else connection.request_bytes / LEAST_RATE
+        may_move_unseen = connection.is_large and now() - moved < longest_unseen
+        return may_move_unseen and await self._lives(self._patience)
+
+    def _excuse_until(self, moment: float) -> None:
+        """Add the time up to `moment` to `excused`, as far as it has not been counted yet."""
+        if moment > self._counted_until:
+            self.excused += moment - self._counted_until
+            self._counted_until = moment
 
     def _crowded_out(self, since: float) -> bool:
         """Whether large transfers with the same node explain a delay."""
