@@ -111,7 +111,7 @@ func TestPythonRaisesTheExceptionOfEachRow(t *testing.T) {
 	rows, raised := byWord(codeRows), map[string]string{}
 	for class, list := range map[string]string{
 		"LeaseLost":   find(`in \((.*)\):\s+return LeaseLost`),
-		"Unavailable": find(`code in \((.*)\):\s+session\.members\.move_on`), // it tries other nodes until the deadline
+		"Unavailable": find(`_WORTH_ANOTHER_NODE = \((.*)\)`), // it tries other nodes until the deadline
 	} {
 		for _, name := range regexp.MustCompile(`\w+`).FindAllString(list, -1) {
 			raised[name] = class

@@ -3,7 +3,7 @@
     resumable.py begin|resume TAG...
 
 make.sh puts a copy of this script into each archive of a release's stored data. The mode "begin" runs with that
-release's raftboard package, and the mode "resume" with the package of this tree.
+release's Python package, and the mode "resume" with the package of this tree.
 """
 
 import operator
