@@ -61,8 +61,12 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	at, ofNoList := expectedOf(l, mark)
 	replaced := ofNoList
 	if at >= 0 {
-		replaced = listCount(lists[at]).rows()
-		lists = slices.Delete(lists, at, at+1)
+		// The released levels read the count after they had removed the list's entry. So they take the count of the next
+		// list, or 0, and not the list's own. Their logs replay only if this stays so.
+		lists, replaced = slices.Delete(lists, at, at+1), 0
+		if at < len(lists) {
+			replaced = listCount(lists[at]).rows()
+		}
 	}
 	l.ExpectedDependents += n - min(n, replaced)
 	dropped := max(0, len(lists)+1-maxExpectingLists) // the oldest lists make room for this one
