@@ -46,7 +46,7 @@ const (
 )
 
 // StreamAge is the age at which the client of a session or a watch is asked to open a new stream. A connection may last longer
-// than that (ConnAge plus a grace period), so that no call is cut in the middle (ECOSYSTEM §3).
+// than that (ConnAge plus a grace period), so that no call is cut in the middle.
 const StreamAge = 30 * time.Minute
 
 // A Gate bounds how many calls or streams of one kind run at once.

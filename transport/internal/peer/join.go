@@ -48,7 +48,7 @@ type Config struct {
 	Logger          hclog.Logger
 }
 
-// Enlistment makes this node a member of a cluster, once in its life (ECOSYSTEM §1.1). A node is fresh until then. If one of the
+// Enlistment makes this node a member of a cluster, once in its life. A node is fresh until then. If one of the
 // addresses of --join belongs to a cluster, the node asks to join that.
 //
 // Otherwise the fresh nodes create a new cluster. They exchange Hello calls, each with the sorted ids of the fresh nodes that it
