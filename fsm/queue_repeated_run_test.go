@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"raftboard/fsm/state"
+)
 
 func TestALastStepWaitsOnItsSecondNightHoweverTheFirstWasRemoved(t *testing.T) {
 	const postReport = `op enqueue {items {key: "claims/report" value: "1" after: "claims/page-*"}}`
@@ -30,6 +34,20 @@ func TestACorrectedListTakesOverTheRowsOfAnInterruptedOneAndAnotherListDoesNot(t
 		r.must(post, second, `items {key: "claims/last" value: "1" needs: "claims/setup"}`, "second")
 		if l := r.board().Lease("claims/setup"); l.ExpectedDependents != expected {
 			t.Errorf("after a list with %s, the row is %v", second, l)
+		}
+	}
+}
+
+func TestAListThatIsPostedAgainReplacesItsOwnCountOfDependentsFromLevel6(t *testing.T) {
+	const post = `op enqueue {items {key: "claims/setup" value: "1" expected_dependents: 3} items {key: %q value: "1"}
+		skip_existing: true backlog {id: "list" offset: %d total: 20}}`
+	// Level 5 counts the rows of the repeated list twice, and its logs must replay so.
+	for level, want := range map[uint32]uint32{state.Level5: 6, state.Level6: 3} {
+		r := newRoomyQueueAt(t, level)
+		r.must(post, "claims/a", 0)
+		r.must(post, "claims/b", 2)
+		if got := r.board().Lease("claims/setup").ExpectedDependents; got != want {
+			t.Errorf("at level %d, the item expects %d dependents, want %d", level, got, want)
 		}
 	}
 }

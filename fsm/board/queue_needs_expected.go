@@ -61,16 +61,24 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	at, ofNoList := expectedOf(l, mark)
 	replaced := ofNoList
 	if at >= 0 {
-		// The released levels read the count after they had removed the list's entry. So they take the count of the next
-		// list, or 0, and not the list's own. Their logs replay only if this stays so.
-		lists, replaced = slices.Delete(lists, at, at+1), 0
-		if at < len(lists) {
-			replaced = listCount(lists[at]).rows()
-		}
+		replaced = rowsToReplace(x, lists, at)
+		lists = slices.Delete(lists, at, at+1)
 	}
 	l.ExpectedDependents += n - min(n, replaced)
 	dropped := max(0, len(lists)+1-maxExpectingLists) // the oldest lists make room for this one
 	l.ExpectedBy = append(lists[dropped:], uint64(newListCount(mark, n)))
+}
+
+// rowsToReplace is the earlier count of lists[at], which is being posted again. Levels 4 and 5 wrongly take the count of the
+// next list, or 0, and their logs replay only if that stays so.
+func rowsToReplace(x *state.Txn, lists []uint64, at int) uint32 {
+	if !x.AtLevel(state.Level6) {
+		at++
+	}
+	if at == len(lists) {
+		return 0
+	}
+	return listCount(lists[at]).rows()
 }
 
 // replacesList tells whether an Enqueue takes the place of an interrupted list, whose remaining rows will then never come. The
