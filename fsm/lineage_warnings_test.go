@@ -82,3 +82,58 @@ func TestAJobThatWaitsForAResultWithAMissingInputIsWarned(t *testing.T) {
 		t.Errorf("the result is marked with %q", wait)
 	}
 }
+
+func TestTheWarningOfAResultPassesThroughTriggersFromLevel6(t *testing.T) {
+	const addTrigger = `op trigger_add {name: "review" on: "claims/report" post: "claims/review/" event: TRIGGER_EVENT_DONE existing: true}`
+	for name, c := range map[string]struct {
+		level       uint32
+		triggerLate bool
+		want        string
+	}{
+		"a trigger that fires":     {level: state.Level6, want: "claims/report"},
+		"a trigger added later":    {level: state.Level6, triggerLate: true, want: "claims/report"},
+		"a trigger before level 6": {level: state.Level5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := pipelineAt(t, c.level, 0, "")
+			if !c.triggerLate {
+				r.must(addTrigger)
+			}
+			reportWithoutItsPart(r)
+			if c.triggerLate {
+				r.must(addTrigger)
+			}
+			r.settle()
+			grant := r.must("claim_next claims/review/*")
+			if told := grant.InputNotes.GetGaps().GetDoubtfulSource(); told != c.want {
+				t.Errorf("the first attempt was told of %q, want %q", told, c.want)
+			}
+			// The item's input is a copy of the result, so the warning must outlast the item that made it.
+			r.must("release %s gen=%d", grant.Key, grant.Generation)
+			r.must("purge claims/report done")
+			r.finishWarnedOf(grant.Key, c.want)
+			if c.want != "" {
+				r.postStep("claims/mail", "claims/review/*")
+				r.finishWarnedOf("claims/mail", "claims/review/*")
+			}
+			everyBoardReplays(t, r.fsm.View())
+		})
+	}
+}
+
+func TestATriggeredItemKeepsItsWarningWhenTheMiddleOfItsChainIsRemoved(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must(`op trigger_add {name: "review" on: "claims/report" post: "claims/review/" event: TRIGGER_EVENT_DONE}`)
+	r.must(`op trigger_add {name: "mail" on: "claims/review/*" post: "claims/mail/" event: TRIGGER_EVENT_DONE}`)
+	reportWithoutItsPart(r)
+	review := r.finishNext("claims/review/*")
+	r.must("purge claims/review/* done")
+
+	grant := r.must("claim_next claims/mail/*")
+	if cause := r.board().Lease(grant.Key).Lineage.CauseItem; cause != "claims/report" {
+		t.Fatalf("the cause is %q, so the removal did not change it", cause)
+	}
+	if told := grant.InputNotes.GetGaps().GetDoubtfulSource(); told != review {
+		t.Errorf("the attempt was told of %q, want %q", told, review)
+	}
+}

@@ -36,7 +36,10 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 		return nil
 	}
 	source := lineage.Source{Link: lineage.After, Name: name}
-	if slices.Contains(l.Needs, name) {
+	switch {
+	case lineage.CauseIsDoubtful(l):
+		source.Link = lineage.Trigger
+	case slices.Contains(l.Needs, name):
 		source.Link = lineage.Needs
 	}
 	row := WhyRow{What: "input", About: marktext.Doubtful(name)}

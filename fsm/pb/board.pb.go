@@ -12657,7 +12657,7 @@ type InputGaps struct {
 	Feeders uint64 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`
 	// A need, an entry of after or the item of its cause. The result of that was sent back, or was itself made from such a result.
 	OutdatedBy string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
-	// A need or an entry of after that gave it a result with a warning: the first such one (feature level 6).
+	// A need, an entry of after or the item of its cause that gave it a result with a warning: the first such one (feature level 6).
 	DoubtfulSource string `protobuf:"bytes,6,opt,name=doubtful_source,json=doubtfulSource,proto3" json:"doubtful_source,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

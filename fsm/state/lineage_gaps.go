@@ -61,6 +61,9 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		switch {
 		case source.Link == lineage.Trigger:
 			outdated = lineage.CauseIsOutdated(l.Lineage)
+			if lineage.CauseIsDoubtful(l) {
+				gaps.DoubtfulSource = l.Lineage.Gaps.DoubtfulSource
+			}
 		case source.IsPattern():
 			counts := x.afterGroup(source.Name).now()
 			outdated, doubtful = counts.outdated > 0, counts.doubtful > 0

@@ -51,7 +51,8 @@ func (x *Txn) outdateVersion(ref string, rev uint64) {
 
 func (x *Txn) outdateFiring(f *boardpb.Firing) {
 	f = proto.CloneOf(f)
-	f.Lineage.Gaps, f.Lineage.OutdatedRev = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem}, x.changeRev()
+	f.Lineage.Gaps = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem, DoubtfulSource: f.Lineage.Gaps.GetDoubtfulSource()}
+	f.Lineage.OutdatedRev = x.changeRev()
 	x.s.budget.Spend(firingMemory(f) / budget.Read)
 	x.PutFiring(f)
 }

@@ -111,9 +111,13 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	writesResult := event == onWrite && f.Ref == "kv:"+source.ResultRef
 	if event == onDone || writesResult || sentBack {
 		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
+		switch {
 		// The result was rejected, or rests on one that no longer stands. So the new items are outdated from the start.
-		if sentBack || lineage.OutdatedBy(source) != "" {
+		case sentBack || lineage.OutdatedBy(source) != "":
 			v.Gaps = &boardpb.InputGaps{OutdatedBy: v.CauseItem}
+		// The result has a warning, which passes on to the new items.
+		case x.AtLevel(state.Level6) && lineage.HasDoubtfulResult(source):
+			v.Gaps = &boardpb.InputGaps{DoubtfulSource: v.CauseItem}
 		}
 	}
 	return v

@@ -83,14 +83,27 @@ func CauseIsOutdated(v *boardpb.Lineage) bool {
 	return v.GetCauseItem() != "" && v.CauseItem == v.Gaps.GetOutdatedBy()
 }
 
+// CauseIsDoubtful tells whether a trigger posted an item for a result that had a warning. The item's input is a copy of that
+// result, so the warning stays whatever happens to the item that made the result.
+func CauseIsDoubtful(l *boardpb.Lease) bool {
+	source := l.GetLineage().GetGaps().GetDoubtfulSource()
+	if source == "" || l.Lineage.CauseItem == "" {
+		return false
+	}
+	// The source need not equal CauseItem: when a cause is removed, CauseItem moves on to the cause of that cause.
+	return !slices.Contains(l.Needs, source) && !slices.Contains(l.After, source)
+}
+
 // Gaps says what was missing or outdated in the input of an item's latest attempt, or returns nil. An item that waits for
-// its next attempt will read its sources again, so only an outdated cause still counts for it.
+// its next attempt will read its sources again, so only an outdated or doubtful cause still counts for it.
 func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 	switch {
 	case l.GetState() != boardpb.LeaseState_LEASE_STATE_FREE:
 		return l.GetLineage().GetGaps()
 	case CauseIsOutdated(l.Lineage):
 		return &boardpb.InputGaps{OutdatedBy: l.Lineage.CauseItem}
+	case CauseIsDoubtful(l):
+		return &boardpb.InputGaps{DoubtfulSource: l.Lineage.Gaps.DoubtfulSource}
 	}
 	return nil
 }
