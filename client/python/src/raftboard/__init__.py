@@ -2,7 +2,7 @@
 
 import typing as _typing
 
-from . import _guesses
+from . import _guesses, _uncaught
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
@@ -143,6 +143,8 @@ __all__ = [
     "connect",
     "connect_async",
 ]
+
+_uncaught.park_on_uncaught_permanent()
 
 if not _typing.TYPE_CHECKING:  # A type checker that saw this function would accept every name.
 
