@@ -19,6 +19,21 @@ describe("a first program", { concurrency: true }, () => {
     assert.equal(warnings.filter((text) => text.includes("bob holds")).length, 1);
   });
 
+  test("is told of the held item whose lease ends first", async () => {
+    const { board, options, warnings } = await freshBoard(node);
+    const bob = await connect({ ...options, as: "bob" });
+    const leases = [];
+    for (const [key, ttl_ms] of Object.entries({ "claims/a": 300_000, "claims/b": 200_000, "claims/c": 250_000 })) {
+      await board.post(key, 1);
+      leases.push((await bob.request("POST", "claims", { body: { key, ttl_ms } })).lease);
+    }
+    const working = board.work("claims/*", () => 1, draining);
+    const warning = await until(() => warnings.find((text) => text.includes("bob holds")));
+    for (const lease of leases) await bob.request("POST", `claims/${lease}/release`);
+    await working;
+    assert.match(warning, /waits for claims\/b, which bob holds, and for 2 more/);
+  });
+
   for (const strict of [true, false]) {
     test(`is told of a missing await, and ends only by its own errors, if strict is ${strict}`, async (t) => {
       const { board, env } = await freshBoard(node);
