@@ -1,4 +1,4 @@
-// Rewrites the hints of refusals. A node's hints name HTTP routes and headers, and the new ones name the calls of this package.
+// Rewrites the hints of refusals. A node's hints name HTTP routes and headers, and the new ones name commands or the calls of this package.
 import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
 import { isUnknownField } from "./older-nodes.js";
@@ -45,6 +45,20 @@ export function rethrowWithMethod(error: unknown, path: string): never {
   if (!/^(un)?lock/.test(path) || !hasCode(error, "bad_request", "held")) throw error;
   const method = "board.lock(paths, async () => …) waits for a lock, renews it and releases it";
   throw withHint(error, error.details.hint ? `${method}; with request, ${error.details.hint}` : method);
+}
+
+/** Gives the error about a full board or cluster a hint that names commands, since a person must make room. */
+export function withCommandsForRoom(error: RaftboardError, board: string): RaftboardError {
+  const { field, largest_board: largest } = error.details;
+  const stats = (name: string) => `\`raftboard stats --room -b ${name}\` shows what takes the room, and how to remove it`;
+  const raise = (limit: string) => `or raise the limit with \`raftboard board settings -b ${board} ${limit}=SIZE\``;
+  if (error.code === "limit_attachments") {
+    const purge = `save what you need, then remove finished items with \`raftboard purge -b ${board} "**" --state done\``;
+    return withHint(error, `${purge}; ${raise("max_board_attachment_bytes")}`);
+  }
+  if (!["memory_budget", "disk_budget"].includes(field)) return withHint(error, `${stats(board)}; ${raise("max_board_bytes")}`);
+  const look = `\`raftboard status\` shows an operator which boards use it${largest ? `; ${stats(largest)}` : ""}`;
+  return withHint(error, `${look}; if the nodes have the room, raise the budget with \`raftboard node settings ${field}=SIZE\``);
 }
 
 /** Improves the hint of bad_key. It shows a valid spelling of a key such as Redis's "user:1", or the call that takes a pattern. */

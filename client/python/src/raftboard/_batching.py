@@ -11,6 +11,7 @@ from ._causes import StopWork, postponement
 from ._claiming import Claim
 from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, refusal
+from ._hints import name_commands_for_room
 from ._holding import Hold, failure_request
 from ._last_reports import send_with_reports
 from ._postponing import release_for
@@ -115,6 +116,7 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
         for ending in endings:
             ending.hold.ending = False
     for ending, row in zip(endings, answer["results"], strict=True):
+        name_commands_for_room(row, session.config.board)
         if row.get("outcome") == "ok":
             await ending.hold.accepted(row, ending.how)
         elif isinstance(loss := refusal(row), LeaseLost):

@@ -1,4 +1,4 @@
-"""Rewrites the hints of common refusals so that they suggest Python calls. The node's own hints suggest HTTP routes."""
+"""Rewrites the hints of common refusals so that they suggest Python calls or commands, and not HTTP routes."""
 
 import re
 from collections.abc import Sequence
@@ -30,6 +30,30 @@ def python_hint(problem: Object, request: Request) -> str:
     if code == "no_lease" and route == "keys" and "your_lease" not in problem:
         return f"add an item with board.post, or pass lease=lease.handle inside `with board.claim({key!r}) as lease:`"
     return str(problem.get("hint", ""))
+
+
+def name_commands_for_room(problem: Object, board: str) -> None:
+    """If a board or the cluster is full, replace the hint with one that names commands, since a person must act."""
+    code, field = problem.get("code"), problem.get("field")
+    settings = f"raftboard board settings -b {board}"
+    if code == "limit_attachments":
+        problem["hint"] = (
+            f'save what you need, then remove finished items with `raftboard purge -b {board} "**" --state done`; '
+            f"or raise the limit with `{settings} max_board_attachment_bytes=SIZE`"
+        )
+    elif code == "limit_board_bytes" and field in ("memory_budget", "disk_budget"):
+        largest = problem.get("largest_board")
+        problem["hint"] = (
+            "`raftboard status` shows an operator which boards use it; "
+            + (f"{_room_advice(largest)}; " if largest else "")
+            + f"if the nodes have the room, raise the budget with `raftboard node settings {field}=SIZE`"
+        )
+    elif code == "limit_board_bytes":
+        problem["hint"] = f"{_room_advice(board)}; or raise the limit with `{settings} max_board_bytes=SIZE`"
+
+
+def _room_advice(board: str) -> str:
+    return f"`raftboard stats --room -b {board}` shows what takes the room, and how to remove it"
 
 
 def replace_hint(key: str) -> str:

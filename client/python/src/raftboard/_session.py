@@ -21,7 +21,7 @@ from ._connection import NotANode, Response
 from ._ended_leases import EndedLeases
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
-from ._hints import is_about_name, name_hint, python_hint
+from ._hints import is_about_name, name_commands_for_room, name_hint, python_hint
 from ._http import ClientRefused, Node
 from ._lanes import Lane
 from ._lean_grants import announced_leases, restore_values
@@ -139,6 +139,8 @@ class Session:
         if answer.get("code") == "unauthenticated":
             answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
+            if not request.path.startswith("/"):  # A path from the root may be about another board.
+                name_commands_for_room(answer, self.config.board)
             if self.config.strict:
                 answer["hint"] = for_caller(await self._hint(answer, request), self.config.is_async)
             raise refusal(answer)
