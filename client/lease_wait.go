@@ -96,7 +96,10 @@ func (w jobWait) await(ctx context.Context, op *boardpb.WaitFor, whenOver func()
 	if err != nil {
 		return err
 	}
-	defer func() { w.gate.Open(w.name, err == nil || errors.Is(err, ErrWaitFailed)) }()
+	defer func() {
+		answered := err == nil || errors.Is(err, ErrWaitFailed) // a wait without an answer may be tried again under its name
+		w.gate.Open(w.name, answered)
+	}()
 	// The check comes after the gate is shut, because a step that was still running may have made files.
 	if err := w.check(ctx); err != nil {
 		return err
@@ -121,8 +124,8 @@ func (w jobWait) enclosingStep(ctx context.Context) string {
 func (w jobWait) check(ctx context.Context) error {
 	switch {
 	case w.lease == nil:
-		// This process is a job of raftboard work. If ctx carries an attempt, the caller is the command line, which checks by
-		// itself.
+		// The wait came through an attached loop. If that loop is inherited, this process is a job of raftboard work, and needs
+		// that job's checks. But if ctx carries an attempt, the caller is the command line, which has made them already.
 		if _, checked := steps.AttemptIn(ctx); w.loop.isInherited() && !checked {
 			return steps.CheckInheritedWait(w.name)
 		}
@@ -181,7 +184,7 @@ func (w jobWait) suspend(ctx context.Context) error {
 	return cause
 }
 
-// suspension tells whether a wait has ended an attempt whose function has returned err.
+// suspension tells whether a wait has ended an attempt, and if so returns that attempt. err is what the job's function has returned.
 func (w *worker) suspension(lease *Lease, err error) (Attempt, bool) {
 	if ended := lease.elsewhere.Load(); ended != nil {
 		return *ended, ended.Outcome == AttemptWaiting
@@ -192,7 +195,7 @@ func (w *worker) suspension(lease *Lease, err error) (Attempt, bool) {
 	// This lease has no record of a wait, so ask the board. Either another process has waited, or the error belongs to another
 	// lease.
 	record := lease.record(w.working)
-	if record == nil {
+	if record == nil { // the board has not told, so believe the error
 		lease.LetGo()
 		return lease.waitingAt(""), true
 	}

@@ -47,7 +47,7 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 	if err != nil {
 		return nil, nil, err
 	}
-	// If an earlier attempt of the job has posted the items, nothing is posted again, and this is the answer.
+	// res begins as the answer for items that an earlier attempt of the job has posted. An enqueue replaces it.
 	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: b.Rev(), Tally: &boardpb.Tally{Existing: uint64(len(items))}}
 	if !post.posted || opts.RepostRemoved {
 		res, err = post.enqueue(ctx, items)
@@ -112,9 +112,9 @@ type namedPost struct {
 	first itemname.Name // of the first item; the others follow from it
 
 	child         bool
-	enclosingStep string // of the job, if the items are children
+	enclosingStep string // the job's step inside which the children are posted, or ""
 
-	loop   *Loop // that holds the lease; nil outside a job
+	loop   *Loop // the session that holds the job's lease; nil outside a job
 	lease  *boardpb.LeaseRef
 	step   string // the name of the job's step that records the post, or ""
 	posted bool   // the step says that the board has taken the items
@@ -160,8 +160,9 @@ func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardp
 	if p.step != "" {
 		ctx = WithIdempotencyKey(inprocess.Patient(ctx), "")
 	}
-	if onBoardOfJob := p.loop != nil && p.loop.b.c == p.b.c && p.loop.b.name == p.b.name; onBoardOfJob {
-		op.Fence = p.lease
+	onBoardOfJob := p.loop != nil && p.loop.b.c == p.b.c && p.loop.b.name == p.b.name
+	if onBoardOfJob {
+		op.Fence = p.lease // the board then takes the items only while the job holds its lease
 		return requireOK(p.loop.Enqueue(ctx, op))
 	}
 	return requireOK(p.b.Enqueue(ctx, op))
@@ -171,7 +172,8 @@ func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardp
 // refused it as another command. replay looks up the names of the first call, and sends the items under those.
 // The board then gives its first answer again, or still refuses the idempotency key if more than the names differ.
 func (p *namedPost) replay(ctx context.Context, items []*boardpb.Item, reused error) (*boardpb.Result, error) {
-	// Cancelling a command that does not wait changes nothing, and returns what the board remembers of its answer.
+	// WaitCancel serves as the look-up. The first call is not waiting, so cancelling it changes nothing, and the board replies with
+	// what it remembers of that call's answer.
 	recall := &boardpb.WaitCancel{IdempotencyKey: stringFrom(ctx, identityKey)}
 	var earlier *boardpb.Result
 	err := p.b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error {

@@ -49,7 +49,8 @@ func (b *Board) cancelChildren(ctx context.Context, parents []string, opts Cance
 		var children []string
 		for _, row := range rows {
 			if row.Child && !met[row.Key] {
-				met[row.Key], children = true, append(children, row.Key)
+				met[row.Key] = true
+				children = append(children, row.Key)
 			}
 		}
 		parents = children
@@ -68,8 +69,8 @@ func (b *Board) cancelChildren(ctx context.Context, parents []string, opts Cance
 	return slices.Collect(maps.Keys(met)), nil
 }
 
-// addCancelledChildren adds to rows the children of parent that an earlier call has cancelled, because their own children may be
-// left.
+// addCancelledChildren adds to rows the children of parent that an earlier call has cancelled, because that call may have stopped
+// before it reached the grandchildren.
 func (b *Board) addCancelledChildren(ctx context.Context, rows []*wirepb.AwaitedRow, parent string) ([]*wirepb.AwaitedRow, error) {
 	got, _, err := b.Get(ctx, parent, ReadOptions{})
 	if errors.Is(err, ErrNotFound) {
@@ -107,7 +108,8 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 	sorted := slices.Sorted(slices.Values(parents))
 	return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
 		_, named := slices.BinarySearch(sorted, row.Parent)
-		return row.Parent == "" || !named && !keyset.Match(parents[0], row.Parent)
+		isWanted := row.Parent != "" && (named || keyset.Match(parents[0], row.Parent))
+		return !isWanted
 	}), err
 }
 

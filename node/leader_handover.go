@@ -26,22 +26,24 @@ func (n *Node) StepDown(ctx context.Context, to string) error {
 	if n.raft.State() != raft.Leader {
 		return n.notLeading()
 	}
+	const mustBeReady = false // a voter that is up to date will do
 	voters, _ := n.otherVoters()
 	if to == "" {
 		if len(voters) == 0 {
 			return &NotDone{Why: "the leadership was not handed over: this node is the only voter", Hint: "add another voter first"}
 		}
-		return n.transferToOneOf(ctx, voters, false)
+		return n.transferToOneOf(ctx, voters, mustBeReady)
 	}
 	rec, s, err := n.member(to)
 	if err != nil || rec.Id == n.cfg.ID {
 		return err
 	}
 	if s.Suffrage == raft.Voter {
-		// If the voter does not answer and this node still leads, the refusal below explains the failure better.
-		if err := n.transferToOneOf(ctx, []raft.Server{s}, false); err == nil || n.alive(s.ID) || !n.IsLeader() {
+		err := n.transferToOneOf(ctx, []raft.Server{s}, mustBeReady)
+		if err == nil || n.alive(s.ID) || !n.IsLeader() {
 			return err
 		}
+		// The voter does not answer, and this node still leads. The refusal below explains that better than err does.
 	}
 	return refuse(boardpb.Code_CODE_WRONG_STATE, hint.New("`{status}` shows the voters that answer"),
 		"node %s cannot lead: it is not a voter that answers", rec.Name)
@@ -85,7 +87,9 @@ func (n *Node) successor(ctx context.Context, voters []raft.Server, mustBeReady 
 		voter           raft.Server
 		upToDate, ready bool
 	}
-	answers, call, last := make(chan answer, len(voters)), n.beginRollCall(), n.raft.LastIndex()
+	answers := make(chan answer, len(voters))
+	call := n.beginRollCall()
+	last := n.raft.LastIndex()
 	for _, s := range voters {
 		n.futures.Go(func() {
 			upToDate := call.await(ctx, func() bool { return call.answered(s.ID, last) })

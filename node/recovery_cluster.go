@@ -56,7 +56,8 @@ func (s *Survivor) recoverAt(now time.Time, afterChange func()) (clusterID, oldD
 	d, identity := s.dir, s.Identity
 	origin, previous := splitClusterID(identity.ClusterID)
 	recoveredMs := max(now.UnixMilli(), previous+1)
-	identity.ClusterID, identity.HasState = origin+recoveryMark+strconv.FormatInt(recoveredMs, 10), false
+	identity.ClusterID = origin + recoveryMark + strconv.FormatInt(recoveredMs, 10)
+	identity.HasState = false // so that OpenStores makes new stores in the staging directory
 	if identity.NodeID, err = NewID(); err != nil {
 		return "", "", err
 	}
@@ -101,7 +102,8 @@ func (s *Survivor) stage(staged *Dir, afterChange func()) error {
 
 // writeFirstSnapshot stores the state with a membership of one, and proves that a node can start from it.
 func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
-	index, term, snapshots := s.View().Applied(), s.View().Term(), sealedSnapshots{stores.Snapshots}
+	index, term := s.View().Applied(), s.View().Term()
+	snapshots := sealedSnapshots{stores.Snapshots}
 	content, err := s.fsm.Snapshot()
 	if err != nil {
 		return err
@@ -120,7 +122,8 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 	if err != nil {
 		return err
 	}
-	content.Release() // so that the proof needs no room for a second state
+	// The proof is to load the written snapshot into an empty state. Release the old state first, so that two need not fit at once.
+	content.Release()
 	s.fatal = s.beginState()
 	if s.fatal != nil {
 		return errors.Join(s.fatal, written.Close())
@@ -134,11 +137,11 @@ func (d *Dir) finishRecovery(afterChange func()) (oldDataDir string, err error) 
 	var recoveredMs int64
 	version, _ := os.ReadFile(filepath.Join(d.path, versionFile)) // load reports a fault of this file
 	if _, err := fmt.Sscanf(string(version), recoveringVersion, &recoveredMs); err != nil {
-		return "", nil
+		return "", nil // no recovery has committed
 	}
 	oldDataName := oldDataDirPrefix + time.UnixMilli(recoveredMs).UTC().Format("20060102T150405.000Z")
 	oldDataDir, staged := filepath.Join(d.path, oldDataName), filepath.Join(d.path, stagingDir)
-	version = fmt.Appendf(nil, "raftboard %d\n", dirFormat)
+	usualVersion := fmt.Appendf(nil, "raftboard %d\n", dirFormat)
 	steps := []func() error{func() error { return errors.Join(os.MkdirAll(oldDataDir, 0o700), syncDir(d.path)) }}
 	for _, name := range []string{intentFile, AddressBookFile, raftDirName, identityFile} {
 		steps = append(steps,
@@ -146,10 +149,10 @@ func (d *Dir) finishRecovery(afterChange func()) (oldDataDir string, err error) 
 			func() error { return moveOnce(name, staged, d.path) })
 	}
 	steps = append(steps,
-		func() error { return ReplaceFile(filepath.Join(oldDataDir, versionFile), version) },
+		func() error { return ReplaceFile(filepath.Join(oldDataDir, versionFile), usualVersion) },
 		func() error { return platform.GiveToDirectoryOwner(d.path, oldDataName) },
 		func() error { return removeDurably(staged) },
-		func() error { return ReplaceFile(filepath.Join(d.path, versionFile), version) })
+		func() error { return ReplaceFile(filepath.Join(d.path, versionFile), usualVersion) })
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return "", storeError(d.path, fmt.Errorf("its recovery is not finished: %w", err))

@@ -52,7 +52,8 @@ func (p xargsPlace) runCommands(ctx context.Context, n int) (time.Duration, erro
 		return 0, err
 	}
 	cmd := exec.CommandContext(ctx, "xargs", "-P", strconv.Itoa(commandJobs), "-n", "1", "cat")
-	cmd.Dir, cmd.Stdin = p.home, strings.NewReader(strings.Repeat("item\n", n))
+	cmd.Dir = p.home
+	cmd.Stdin = strings.NewReader(strings.Repeat("item\n", n))
 	out, took, err := timeCommand(cmd)
 	if err == nil && len(out) != n*valueSize {
 		err = fmt.Errorf("the commands printed %d bytes of %d", len(out), n*valueSize)
@@ -62,7 +63,8 @@ func (p xargsPlace) runCommands(ctx context.Context, n int) (time.Duration, erro
 
 func timeCommand(cmd *exec.Cmd) (stdout []byte, took time.Duration, err error) {
 	var stderr bytes.Buffer
-	cmd.Env, cmd.Stderr = append(childEnv(), profile.Variable+"="+profile.None), &stderr
+	cmd.Stderr = &stderr
+	cmd.Env = append(childEnv(), profile.Variable+"="+profile.None)
 	began := time.Now()
 	stdout, err = cmd.Output()
 	took = time.Since(began)

@@ -22,7 +22,7 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 	sameCite := func(stored, given string) bool {
 		has, _ := state.ParseRef(stored)
 		wants, _ := state.ParseRef(orItsDigest(x, given))
-		wants.Number = cmp.Or(wants.Number, has.Number)
+		wants.Number = cmp.Or(wants.Number, has.Number) // a cite without a version matches any version
 		return has == wants
 	}
 	input := inputOf(x, l)
@@ -43,10 +43,14 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 // may be waiting for the item.
 func noteParent(x *state.Txn, w write) {
 	parent := parentOf(x, w)
-	if parent == nil || x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // the second test excludes an edit
+	if parent == nil {
 		return
 	}
-	poster, child := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent)), x.CloneLease(x.Lease(w.key))
+	if x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // the write has edited the item, and not posted it
+		return
+	}
+	poster := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent))
+	child := x.CloneLease(x.Lease(w.key))
 	lineage.Change(child, func(v *boardpb.Lineage) { v.ParentPoster = strings.Clone(poster) })
 	x.PutLease(child)
 }

@@ -22,7 +22,7 @@ func areSoundFiles(files []*boardpb.Attachment) bool {
 // totals holds a number for each key, and no zeros.
 type totals struct {
 	byKey numberMap
-	shown *numberMap // the copy that Views hold; nil if byKey has changed since that copy, or is empty
+	shown *numberMap // the copy that publish has made for readers; nil if byKey has changed since, or is empty
 }
 
 func (t *totals) of(key string) uint64 { return totalIn(&t.byKey, key) }
@@ -63,9 +63,11 @@ func (b *board) refer(files []*boardpb.Attachment, sign int) {
 	}
 }
 
+// hashOfReference cuts the size off a key of b.references.
 func hashOfReference(file string) string { return file[:len(file)-len(numberKey(0))] }
 
 func (b *board) refersTo(sha string) (refers bool) {
+	// The keys begin with the hash, so only the first key from sha on needs a look.
 	b.references.byKey.Ascend(sha, func(file string, _ uint64) bool { refers = hashOfReference(file) == sha; return false })
 	return refers
 }
@@ -137,24 +139,36 @@ func (b *Board) HoldsTickets() bool {
 // it is the key at which the edit will continue.
 func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 	return func(yield func(string, *boardpb.Attachment) bool) {
-		all := func(ref string, files []*boardpb.Attachment) bool {
-			return !slices.ContainsFunc(files, func(a *boardpb.Attachment) bool {
-				return !yield(strings.TrimPrefix(ref, "kv:"), &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256})
-			})
+		// Like yield, each of these functions returns false once the caller wants no more.
+		yieldFiles := func(ref string, files []*boardpb.Attachment) bool {
+			for _, a := range files {
+				if !yield(strings.TrimPrefix(ref, "kv:"), &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256}) {
+					return false
+				}
+			}
+			return true
 		}
-		version := func(p *packed) bool { return p.lists&listsFiles == 0 || all(EntryRef(p.header()), p.attachments()) }
+		version := func(p *packed) bool {
+			return p.lists&listsFiles == 0 || yieldFiles(EntryRef(p.header()), p.attachments())
+		}
 		history := func(k *Key) bool {
-			return !slices.ContainsFunc(k.versions, func(p *packed) bool { return !version(p) })
+			for _, p := range k.versions {
+				if !version(p) {
+					return false
+				}
+			}
+			return true
 		}
 		if !b.HasAttachments() || !entryTable.all(b.published, history) || !sparedTable.all(b.published, version) {
 			return
 		}
-		firing := func(f *boardpb.Firing) bool { return all(f.Ref, f.Attachments) }
+		firing := func(f *boardpb.Firing) bool { return yieldFiles(f.Ref, f.Attachments) }
 		review := func(v *boardpb.ItemReview) bool {
-			return all(v.Key, offeredFiles(v)) && all(v.Key, v.CarriedFiles) && all(v.Key+attachname.Failed, v.Failed.GetAttachments())
+			return yieldFiles(v.Key, offeredFiles(v)) && yieldFiles(v.Key, v.CarriedFiles) &&
+				yieldFiles(v.Key+attachname.Failed, v.Failed.GetAttachments())
 		}
 		edit := func(f *boardpb.FollowUp) bool {
-			return all(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
+			return yieldFiles(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
 		}
 		// The && skips the remaining tables once yield has returned false.
 		_ = firingTable.all(b.published, firing) && reviewTable.all(b.published, review) && followUpTable.all(b.published, edit)

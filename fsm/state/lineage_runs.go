@@ -16,6 +16,8 @@ import (
 //
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
 // pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones.
+//
+// In this file, an entry is such a pattern, as it stands in a follower's After list.
 
 var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: the table, indexed by pattern
 
@@ -53,6 +55,7 @@ func (x *Txn) commitRuns(at uint64) {
 	}
 }
 
+// followRuns updates the index when the record old is replaced by v. Either may be nil.
 func (b *board) followRuns(old, v *boardpb.PatternRuns) {
 	index := &b.lineage.runs
 	index.memory += runMemory * (len(v.GetRuns()) - len(old.GetRuns()))
@@ -95,7 +98,8 @@ func (x *Txn) trimRuns() {
 	x.b.lineage.runs.unused.Scan(func(at string) bool {
 		if _, entry := splitRevKey(at); runsTable.staged(x).lookup(entry) == nil {
 			x.s.budget.Spend(budget.Change)
-			runsTable.put(x, entry, nil, true)
+			const drop = true
+			runsTable.put(x, entry, nil, drop)
 		}
 		surplus--
 		return surplus > 0
@@ -157,7 +161,8 @@ func (x *Txn) joinRuns(follower *boardpb.Lease) {
 // goneFor counts the removed items of a follower's run, and of later ones.
 func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
 	v := x.runs(entry)
-	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):] {
+	own := lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos })
+	for _, run := range v.Runs[own:] {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}
 	return gone, perhaps
@@ -195,16 +200,18 @@ func (x *Txn) endRuns(follower *boardpb.Lease) {
 			return
 		}
 		v := x.editRuns(entry)
-		// Retention need no longer keep those items. If no item was done in the newest run, that run serves as the next one.
+		// Retention need no longer keep the items of the run that ends.
 		v.SparesAfterRev = lineage.StatusRev(follower)
-		if !v.Runs[len(v.Runs)-1].Begun {
+		if !v.Runs[len(v.Runs)-1].Begun { // no item was done in the newest run, so it can serve as the next one
 			return
 		}
 		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(follower)})
 		// The two oldest runs are merged. A follower of the merged run may or may not have missed the items of the older one, so
 		// those count as perhaps gone.
 		if len(v.Runs) > maxRuns {
-			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
+			oldest, next := v.Runs[0], v.Runs[1]
+			oldest.PerhapsGone += oldest.Gone + next.PerhapsGone
+			oldest.Gone = next.Gone
 			v.Runs = slices.Delete(v.Runs, 1, 2)
 		}
 	})

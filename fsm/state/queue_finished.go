@@ -24,14 +24,14 @@ func (b *board) followFinished(l *boardpb.Lease, sign int) {
 		return
 	}
 	if id := l.FinishedOn + " " + l.Key; sign > 0 {
-		b.finished.Set(id, id[len(l.FinishedOn)+1:])
+		b.finished.Set(id, id[len(l.FinishedOn)+1:]) // the value is the item's key, and shares the memory of id
 	} else {
 		b.finished.Delete(id)
 	}
 }
 
-// FirstPastBudget is the key of an item of a pattern that the worker who sent the command may claim in spite of budgets (see
-// PassesBudget), or "".
+// FirstPastBudget looks for an item that matches p, and that the worker who sent the command may claim in spite of budgets (see
+// PassesBudget). It returns the item's key, or "".
 func (x *Txn) FirstPastBudget(p Pattern, claimant string) (first string) {
 	if x.b.budgets == 0 || x.b.finished.Len() == 0 {
 		return ""
@@ -66,16 +66,16 @@ func (x *Txn) PassesBudget(l *boardpb.Lease, worker *boardpb.Process, claimant s
 	return reachesWork && leaseinfo.InAudience(leaseinfo.Audience(l), claimant) && x.onlyBudgetsHold(l.Key)
 }
 
-// onlyBudgetsHold tells whether the queue's rules hold an item back, but would not without their budgets. Each (1, 1) asks about
-// one more grant and one more held lease.
+// onlyBudgetsHold tells whether the queue's rules hold an item back, but would not without their budgets.
 func (x *Txn) onlyBudgetsHold(key string) bool {
+	const newGrants, newLeases = 1, 1 // what a claim of the item would add
 	rules := x.b.rulesOf(key)
 	for _, r := range rules {
-		if x.ruleState(r).holdWithoutBudgets(1, 1).Why != "" {
+		if x.ruleState(r).holdWithoutBudgets(newGrants, newLeases).Why != "" {
 			return false
 		}
 	}
-	return x.fitsBatch(rules) && x.holdOf(rules, 1, 1).Why != ""
+	return x.fitsBatch(rules) && x.holdOf(rules, newGrants, newLeases).Why != ""
 }
 
 func (e *encoder) writeFinished(l *boardpb.Lease) {

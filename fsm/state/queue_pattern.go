@@ -38,9 +38,11 @@ type patternQueues struct {
 // above after. It also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
 func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
 	q := x.b.patternQueue(p)
-	return choose(q.ready.offers(x, nil, "", after, nil)), &q.counts
+	const anybody = "" // as the claimant, it gets no item that has an assignee
+	return choose(q.ready.offers(x, nil, anybody, after, nil)), &q.counts
 }
 
+// patternQueue returns the queue of a pattern, and builds it if the cache lacks it.
 func (b *board) patternQueue(p Pattern) *patternQueue {
 	c := &b.patterns
 	c.clock++
@@ -87,12 +89,14 @@ func (c *patternQueues) sweep(b *board) {
 	if c.clock-c.swept < patternQueueIdle && len(c.all) < 2*maxPatternQueues {
 		return
 	}
-	all, items := c.all, leaseTable.on(b).len()
+	all := c.all
+	items := leaseTable.on(b).len()
 	for _, q := range all {
 		if b.wanted.byPattern.get(q.pattern) != nil { // a waiting claim may need this queue at any time, so it counts as used
 			q.used = c.clock
 		}
 	}
+	// Empty the cache, and put the queues back while they fit, the most recently used first.
 	slices.SortFunc(all, func(a, b *patternQueue) int { return int(b.used - a.used) })
 	*c = patternQueues{clock: c.clock, swept: c.clock, byPattern: patternMap[*patternQueue]{meter: c.byPattern.meter}}
 	room := patternQueueCopies * items

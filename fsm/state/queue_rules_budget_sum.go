@@ -15,8 +15,8 @@ const nanosPerUnit = 1_000_000_000
 // exactAmount is a number with nine decimals. Either field may be negative.
 type exactAmount struct{ units, nanos int64 }
 
-// amountBetween is to minus from. It rounds the two totals and not their difference, so a sum does not depend on how often an
-// attempt reports.
+// amountBetween returns the difference to - from. It rounds the two totals and not their difference, so a sum does not depend on
+// how often an attempt reports.
 func amountBetween(from, to float64) exactAmount {
 	fromUnits, fromNanos := fixedPoint(from)
 	units, nanos := fixedPoint(to)
@@ -47,12 +47,14 @@ func cloneSpent(p *boardpb.Spent) *boardpb.Spent {
 func currentPart(s *boardpb.Spending, t int64) (part *boardpb.Spent) {
 	slotMs := (s.Budget.PerMs + rateSlots - 1) / rateSlots
 	if last := len(s.Spent) - 1; last >= 0 && (slotMs == 0 || s.Spent[last].TMs/slotMs == t/slotMs) {
-		part, s.Spent = cloneSpent(s.Spent[last]), s.Spent[:last]
+		// The last part is for the same time slot, so a copy of it takes its place.
+		part = cloneSpent(s.Spent[last])
+		s.Spent = s.Spent[:last]
 	} else {
 		part = new(boardpb.Spent)
 	}
 	part.TMs = t
-	s.Spent = append(slices.Clip(s.Spent), part)
+	s.Spent = append(slices.Clip(s.Spent), part) // Clip makes append copy the shared list
 	return part
 }
 

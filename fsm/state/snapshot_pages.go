@@ -9,8 +9,8 @@ import (
 )
 
 // From feature level 2 on, a snapshot holds entries, leases, events and remembered results as they are stored,
-// in pages. A page is a zero byte, with which no protobuf message begins, the kind of its records, the
-// name of their board, and the records. The name and each record have their length before them.
+// in pages. A page has four parts: a zero byte, the kind of its records, the name of their board, and the records. The name
+// and each record have their length before them. The zero tells a page from a protobuf message, which never begins with one.
 type recordKind byte
 
 const (
@@ -21,7 +21,7 @@ const (
 	kindNote   recordKind = 'N'
 )
 
-// pageBytes is the size that only a page with a single record exceeds.
+// pageBytes is the size at which a page is full. A record that is larger gets a page of its own.
 const pageBytes = 64 << 10
 
 var errDamagedPage = errors.New("a page of records is damaged")
@@ -33,7 +33,7 @@ func IsPage(frame []byte) bool { return len(frame) > 0 && frame[0] == 0 }
 type exporter struct {
 	board string
 	each  func(*boardpb.SnapshotRecord) error
-	pages func([]byte) error // takes each page; if nil, all records go to each as messages
+	pages func([]byte) error // takes the finished pages; if it is nil, the function each gets all records as messages
 	page  []byte
 	enc   encoder
 	err   error
@@ -60,7 +60,8 @@ func (x *exporter) putText(kind recordKind, text []byte) bool {
 		x.flush()
 	}
 	if len(x.page) == 0 {
-		x.page = append(binary.AppendUvarint(append(x.page, 0, byte(kind)), uint64(len(x.board))), x.board...)
+		x.page = append(x.page, 0, byte(kind))
+		x.page = append(binary.AppendUvarint(x.page, uint64(len(x.board))), x.board...)
 	}
 	x.page = append(binary.AppendUvarint(x.page, uint64(len(text))), text...)
 	return x.err == nil
@@ -69,7 +70,7 @@ func (x *exporter) putText(kind recordKind, text []byte) bool {
 func (x *exporter) putPacked(kind recordKind, all ...*packed) bool {
 	for i := 0; i < len(all) && x.err == nil; i++ {
 		switch p := all[i]; {
-		// A record of size 0 is not stored as plain bytes. It is encoded only for a page, and otherwise exported as a message.
+		// A page needs every record as bytes. Without pages, only a record that is stored as plain bytes (size > 0) goes this way.
 		case x.pages != nil || p.size > 0:
 			x.putText(kind, x.enc.textOf(p))
 		case kind == kindEntry:
@@ -125,8 +126,11 @@ type Page struct {
 
 func (p *Page) split(frame []byte) error {
 	r := reader{b: frame, checkText: true}
-	_, p.kind, p.board = r.u64(), recordKind(r.u64()), r.str()
-	for p.texts = p.texts[:0]; r.more() && len(p.texts) < pageBytes; {
+	_ = r.u64() // the zero byte
+	p.kind = recordKind(r.u64())
+	p.board = r.str()
+	p.texts = p.texts[:0]
+	for r.more() && len(p.texts) < pageBytes { // a sound page has fewer records than that, since each takes some bytes
 		p.texts = append(p.texts, r.bytes())
 	}
 	return r.end()
@@ -168,15 +172,19 @@ func ReadPage(frame []byte, each func(*boardpb.SnapshotRecord) error) error {
 // record is encoded anew, so that the state holds only bytes that this binary would write.
 func (p *Page) Decode(frame []byte) error {
 	p.packed = p.packed[:0]
-	if err := p.split(frame); err != nil || p.kind != kindEntry && p.kind != kindLease {
+	if err := p.split(frame); err != nil {
 		return err
+	}
+	if p.kind != kindEntry && p.kind != kindLease { // LoadPage decodes the other kinds
+		return nil
 	}
 	var e boardpb.Entry
 	var l boardpb.Lease
 	for i := 0; i < len(p.texts); i++ {
 		// The next three states of a lease may fit into one folded record (see record_folded.go).
 		if folded := p.foldFirst(p.texts[i:]); folded != nil {
-			p.packed, i = append(p.packed, folded), i+foldedStates-1
+			p.packed = append(p.packed, folded)
+			i += foldedStates - 1
 			continue
 		}
 		text := p.texts[i]
@@ -194,7 +202,7 @@ func (p *Page) Decode(frame []byte) error {
 		// A large record stays a message, which still points into the frame and into p.attempts. Both will be reused, so the
 		// record is read again, this time with copies.
 		if big := p.packed[len(p.packed)-1].large(); big != nil {
-			r = (reader{b: text})
+			r = reader{b: text}
 			if p.kind == kindEntry {
 				r.entry(big.entry) // LoadPage copies the value
 			} else {

@@ -62,6 +62,7 @@ func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recou
 	// dueBefore starts at its maximum, so that the first count does not look like new work.
 	w := &stallWatch{trigger: trigger, on: on, asked: map[string]int{}, dueBefore: math.MaxInt}
 	earlier := b.triggers.stalls
+	// same is the earlier watch of this very trigger. alike may belong to another trigger, so its map must be copied.
 	same := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.trigger == trigger && old.on.text == on.text })
 	alike := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.on.text == on.text })
 	switch {
@@ -96,8 +97,8 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 			news.Ended = true
 		case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
 			news.Ended = true
-			// Was this the item's first attempt since it was last reopened? The item may have been granted again after the event,
-			// so the difference of the generations takes those later attempts away.
+			// Count the failure if it ended the item's first attempt since it was last reopened. The item may have been granted
+			// again after the event. Each such grant has raised its generation by one, so that difference is subtracted.
 			if l := x.Lease(ev.Key); l.GetPosted() && l.Attempts-l.EarlierAttempts-uint32(l.Generation-ev.Generation) == 1 {
 				news.FirstFailures++
 			}
@@ -151,7 +152,7 @@ func (x *Txn) Stalled(each func(name string, on Pattern, items stall.Items) bool
 	}
 }
 
-// HasItemsOf tells whether the pattern matches any key that a trigger with this valid prefix posts.
+// HasItemsOf tells whether the pattern matches any key that a trigger posts under prefix. The prefix must be valid.
 func (p Pattern) HasItemsOf(prefix string) bool { return postsInto(prefix, p) }
 
 func hasSoundStall(t *boardpb.Trigger) bool {

@@ -78,7 +78,8 @@ func (rule *queueRule) usedUp(now int64) bool {
 func (q *queueModel) setRule(o *boardpb.QueueSet) {
 	i := slices.IndexFunc(q.rules, func(rule *queueRule) bool { return rule.pattern == o.Pattern })
 	if i < 0 {
-		i, q.rules = len(q.rules), append(q.rules, &queueRule{pattern: o.Pattern})
+		i = len(q.rules)
+		q.rules = append(q.rules, &queueRule{pattern: o.Pattern})
 	}
 	rule := q.rules[i]
 	if o.Paused != nil {
@@ -162,7 +163,7 @@ func (q *queueModel) obstacles(it *queuedItem, caller string, now int64) (all []
 	return all
 }
 
-// awaited says what a last step still waits for, or "".
+// awaited says what a last step still waits for, or "". met is the state to count if that alone holds the step back.
 func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 	if last.wasReady {
 		met = BlockedAgain
@@ -181,7 +182,8 @@ func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 		}
 		for _, rule := range q.rules {
 			// Only a rule whose pattern overlaps a wildcard in "after" matters. While its queue is open, more items may come.
-			if !strings.Contains(after, "*") || !matchesAny(after, rule.pattern) && !matchesAny(rule.pattern, after) {
+			overlaps := strings.Contains(after, "*") && (matchesAny(after, rule.pattern) || matchesAny(rule.pattern, after))
+			if !overlaps {
 				continue
 			}
 			if rule.open {
@@ -196,7 +198,8 @@ func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 	return "", ""
 }
 
-// noteReady marks the last steps that are ready just before an item that they come after is posted.
+// noteReady runs just before the item with this key is posted. It marks the last steps that are ready now, and that the new item
+// will hold back again.
 func (q *queueModel) noteReady(key string) {
 	for _, it := range q.items {
 		if matchesAny(key, it.after...) && !q.held[it.key] {
@@ -302,15 +305,15 @@ func (q *queueModel) itemsOf(taken selected) (items []*queuedItem) {
 }
 
 // checkWaits checks Q8 for the waiting claims that time out at r: the board must have served them by now if it could.
-// It judges the state that the previous command left, whose board time is last.
-func (q *queueModel) checkWaits(r *history.Applied, last int64) {
+// It judges the state that the previous command left. previousT is that command's board time.
+func (q *queueModel) checkWaits(r *history.Applied, previousT int64) {
 	for _, loop := range slices.Sorted(maps.Keys(q.waiting)) {
 		wait := q.waiting[loop]
 		if it := q.byKey[wait.Command.GetClaim().GetKey()]; it != nil && (it.setAside() || q.done[it.key]) {
 			delete(q.waiting, loop) // the claim was told that its item has ended, and waits no more
 		} else if r.T >= wait.T+max(wait.Command.GetClaim().GetWaitMs(), wait.Command.GetClaimNext().GetWaitMs()) {
 			delete(q.waiting, loop)
-			q.checkNothing(wait, last)
+			q.checkNothing(wait, previousT)
 		}
 	}
 }

@@ -32,6 +32,7 @@ export class Lock {
   readonly #name: string;
   readonly #board: string;
   readonly #normalized: string[];
+  /** The held locks inside whose functions this lock was asked for. */
   readonly #outer = enclosing.getStore()?.filter((lock) => lock.#held) ?? [];
   readonly #loop: Loop;
   readonly #deadline: number;
@@ -51,7 +52,7 @@ export class Lock {
     this.#deadline = now() + waitMs;
     this.#name = `the lock on ${paths.join(", ")}`;
     this.#board = `${session.board} ${session.access.urls}`;
-    this.paths = paths.map((path) => path.replaceAll(sep, "/")); // Or a path from join() on Windows would exclude nobody.
+    this.paths = paths.map((path) => path.replaceAll(sep, "/")); // On Windows, a path with backslashes would exclude nobody.
     this.#normalized = this.paths.map(normalize);
     const parent = this.#outer.find((lock) => lock.session === session);
     this.#loop = parent ? parent.#loop : { users: 0 };
@@ -127,14 +128,16 @@ export class Lock {
   async #acquire(): Promise<Answer> {
     const { signal } = this.#stop;
     this.#obstacle = undefined;
-    for (let waitMs = 0; ; waitMs = Math.ceil(Math.max(Math.min(this.#deadline - now(), LONGEST_WAIT_MS), 0))) {
+    const nextWaitMs = () => Math.ceil(Math.max(Math.min(this.#deadline - now(), LONGEST_WAIT_MS), 0));
+    for (let waitMs = 0; ; waitMs = nextWaitMs()) {
       const call = { signal, persists: waitMs ? () => now() < this.#deadline : undefined }; // A wait also outlasts an outage.
       this.#loop.id ??= (
         await this.session.send("POST", "loops", { body: { nonce: `lock-${randomName()}`, label: "lock" }, ...call })
       ).loop;
       const body = { paths: this.paths, loop: this.#loop.id, ttl_ms: this.options.ttlMs ?? DEFAULT_TTL_MS, wait_ms: waitMs };
       try {
-        return { ...(await this.session.send("POST", "locks", { ...call, body, waitMs })), ttl_ms: body.ttl_ms, key: this.#name };
+        const grant = await this.session.send("POST", "locks", { ...call, body, waitMs });
+        return { ...grant, ttl_ms: body.ttl_ms, key: this.#name };
       } catch (error) {
         signal.throwIfAborted();
         const loopExpired = hasCode(error, "loop_ended", "not_found") && error.details.loop;
@@ -156,7 +159,8 @@ export class Lock {
   async #hold<T>(grant: Answer, askedAt: number, fn: (signal: AbortSignal) => T | PromiseLike<T>): Promise<T> {
     const { signal } = this.#stop;
     const keeper = new Keeper(this.session);
-    const lease = new Lease(this.session, grant, signal, false, () => keeper.renewedAt(grant.loop));
+    const waitsForRoom = false;
+    const lease = new Lease(this.session, grant, signal, waitsForRoom, () => keeper.renewedAt(grant.loop));
     const lost = lease.job.signal;
     lost.addEventListener("abort", () => this.#stop.abort(this.#loss(lost.reason.details?.message)));
     for (const warning of grant.warnings ?? []) this.session.warnSeldom(warning, warning);
@@ -204,7 +208,7 @@ export class Lock {
     if (isLast) await this.session.send("DELETE", `loops/${loop}`, call);
     else if (active.has(this)) {
       await this.session.send("POST", "locks/release", { ...call, body: { loop, paths: this.paths } }).catch((error) => {
-        if (!hasCode(error, "held")) throw error; // This call never got the paths.
+        if (!hasCode(error, "held")) throw error; // "held" only means that this call never got the paths.
       });
     }
   }

@@ -27,7 +27,7 @@ const WORTH_ANOTHER_NODE = ["unavailable", "read_timeout", "slow_reader"];
 /** A node gives these refusals without looking up the idempotency key, so they do not show whether an earlier try was applied. */
 const HIDES_EARLIER_TRIES = ["unauthenticated", "reset", "internal"];
 
-/** An empty `idempotencyKey` sends none, for a request that is safe to repeat. */
+/** The options of one call. If `idempotencyKey` is "", the call carries no key, which suits a request that is safe to repeat. */
 export interface Call extends RequestOptions {
   /** How long the node may hold the request. */
   waitMs?: number;
@@ -46,7 +46,7 @@ export type Send = (method: string, path: string, call: Call) => Promise<Answer>
 interface Lane {
   name: string;
   counter: number;
-  /** A request of this lane got no answer, and may still arrive. Only the board's record of the lane stops it, so that must stay. */
+  /** A request of this lane got no answer. If it arrives late, only the board's record of the lane stops it, so close keeps the lane. */
   unanswered?: boolean;
 }
 
@@ -66,7 +66,7 @@ class Tries {
   /** The last failure of each node. */
   readonly causes = new Map<Endpoint, NodeJS.ErrnoException>();
   #silences = 0;
-  /** The time that tries have taken, up to `waitMs`. It does not count against the timeout. */
+  /** A node may hold the request for `waitMs`. This is how much of that the tries have used. It does not count against the timeout. */
   #waitedMs = 0;
 
   constructor(
@@ -126,6 +126,7 @@ export class Session {
     this.warn = options.warn ?? printWarning;
     const namesCluster = options.url || options.profile || options.login;
     if (!namesCluster && !options.board) this.incarnation = setting("INCARNATION");
+    // A parent process sets AS_IMPLIED if it has only derived the name in AS from its credential. Such a name does not count as stated.
     const stated = options.as ?? options.name ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
     this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
     if (options.agent && !stated && this.#name) {
@@ -159,7 +160,8 @@ export class Session {
 
   /** What another thread needs to call a route of the board. */
   directions(path: string) {
-    const headers = this.#headers({}, true, FIRST_TRY_MS);
+    const onBoard = true;
+    const headers = this.#headers({}, onBoard, FIRST_TRY_MS);
     return { nodes: this.#members.known(), target: this.#target(path, {}), headers, tls: this.access.tls };
   }
 
@@ -178,7 +180,7 @@ export class Session {
       let lane = needsKey ? (this.#lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
       const idempotencyKey = lane ? lane.name + (++lane.counter).toString(16).padStart(12, "0") : call.idempotencyKey;
       try {
-        // The wait for a place in #inFlight counts against the timeout only since the cluster last answered any call.
+        // This call may have queued for #inFlight. Its timeout starts at the cluster's latest answer to any call, if that came later.
         return await this.#tryNodes(method, path, { ...call, idempotencyKey, body }, Math.max(began, this.#answeredAt), lane);
       } catch (error) {
         // The outcome is unknown, so the caller may repeat this key. The lane is not used again, so that the key stays its newest.
@@ -214,7 +216,9 @@ export class Session {
       tries.count++;
       signal?.throwIfAborted();
       const endpoint = endpoints[0] as Endpoint;
-      const [sentAt, seenRev, token] = [now(), this.rev, this.access.token];
+      const sentAt = now();
+      const seenRev = this.rev;
+      const { token } = this.access;
       const leftMs = call.persists?.() ? Infinity : tries.deadline - sentAt;
       const patienceMs = tries.patienceMs(leftMs);
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * LEADER_WAIT_SHARE);
@@ -285,7 +289,10 @@ export class Session {
     }
   }
 
-  /** The first round goes on past the deadline, until a try has begun after it. `leftMs` is the time left when the last try began. */
+  /**
+   * Whether the call must give up. If some node is still untried at the deadline, the call goes on until one try has begun after
+   * the deadline. `leftMs` is the time that was left when the last try began.
+   */
   #isOutOfTime(tries: Tries, leftMs: number): boolean {
     return now() >= tries.deadline && (this.#hasTriedEveryNode(tries) || leftMs < 0);
   }
@@ -332,7 +339,10 @@ export class Session {
     return headers;
   }
 
-  /** Returns the board's present revision, or Infinity if the answer may rightly show an older one, as a replayed answer does. */
+  /**
+   * Records what the headers say of the board, and returns the revision that they show. If that revision is missing or may rightly
+   * be old, as in a replayed answer, it returns Infinity, so that the caller does not suspect lost writes.
+   */
   #noteHeaders({ headers }: Reply, call: Call): number {
     this.incarnation ??= headers["raftboard-incarnation"] as string | undefined;
     this.#mustFreeLanes ||= "raftboard-forget-lane" in headers;
@@ -353,7 +363,8 @@ export class Session {
   }
 
   async close(): Promise<void> {
-    const names = this.#lanes.splice(0).flatMap((lane) => (this.#mustFreeLanes && !lane.unanswered ? lane.name : []));
+    const lanesToFree = this.#lanes.splice(0).filter((lane) => this.#mustFreeLanes && !lane.unanswered);
+    const names = lanesToFree.map((lane) => lane.name);
     while (names.length) await this.send("POST", "lanes/forget", { body: { lanes: names.splice(0, 256) }, idempotencyKey: "" });
     this.#members.close();
   }

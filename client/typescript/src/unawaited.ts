@@ -30,6 +30,7 @@ export class WatchedPromise<T> extends Promise<T> {
   }
 }
 
+/** Tracks the running steps of one job, to tell whether the job has returned without awaiting one. */
 export class PendingSteps {
   jobEnded = false;
   readonly #pending = new Set<Pending>();
@@ -45,14 +46,14 @@ export class PendingSteps {
       },
     );
     queueMicrotask(() => process.nextTick(() => (call.justBegun = false))); // This runs after all promises that are ready.
-    // A job that races the step against a passed deadline also returns at once, which is no mistake.
-    // Promise.race calls the step's `then`, and `await` does not.
-    const value: typeof step.then = (onValue, onError) => {
+    // A job that races the step against a passed deadline also returns at once, which is no mistake. To notice such a race,
+    // the step gets a `then` of its own: Promise.race calls it, and `await` does not.
+    const noticingThen: typeof step.then = (onValue, onError) => {
       call.justBegun = false;
       return Promise.prototype.then.call(step, onValue, onError) as Promise<never>;
     };
     // biome-ignore lint/suspicious/noThenProperty: the object is a promise.
-    Object.defineProperty(step, "then", { value, writable: true, configurable: true });
+    Object.defineProperty(step, "then", { value: noticingThen, writable: true, configurable: true });
   }
 
   /** Describes a step that still runs. Unless the mistake is `certain`, that step may have lost a race. */

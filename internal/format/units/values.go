@@ -40,13 +40,16 @@ func (m *Millis) UnmarshalYAML(decode func(any) error) error {
 	return numberOrText(decode, (*int64)(m), m.Set)
 }
 
-// numberOrText leaves numbers to the decoder, which knows all the ways to write one. It returns the
-// decoder's error, which names the line.
+// numberOrText decodes a value into number, or else passes it to set as a text. The decoder goes first, because it knows all the
+// ways to write a number. If both fail, numberOrText returns the decoder's error, which names the line.
 func numberOrText(decode func(any) error, number any, set func(string) error) error {
-	noNumber := decode(number)
-	var text string
-	if noNumber == nil || decode(&text) == nil && set(text) == nil {
+	numberErr := decode(number)
+	if numberErr == nil {
 		return nil
 	}
-	return noNumber
+	var text string
+	if decode(&text) == nil && set(text) == nil {
+		return nil
+	}
+	return numberErr
 }

@@ -75,7 +75,10 @@ func (q *request) serve() {
 			q.w.Header().Set(headerReplayed, "true")
 		}
 		answer.AddSet("header_note", q.noteOnNameHeader())
-		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256+q.lean.room), q.lean.announce(answer), false), '\n'))
+		const oneLine = false
+		body := make([]byte, 0, 256+q.lean.room)
+		body = jsonform.AppendJSON(body, q.lean.announce(answer), oneLine)
+		q.send(mediaJSON, append(body, '\n'))
 	case !errors.Is(err, errAnswered):
 		q.sendProblem(err)
 	}

@@ -11,6 +11,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// moderatorTools are the tools for an agent that summarizes or leads a conversation. In each call of define, the number says how
+// many of the first parameters are required.
 func moderatorTools() []Tool {
 	desk, thread := param{"desk", aString, "default: main"}, param{"thread", aNumber, "the number of its first message"}
 	return []Tool{
@@ -44,10 +46,11 @@ func planDigest(ctx context.Context, a *Agent, in digestInput) (*client.Observat
 		return ok("Nothing is old enough to summarize.")
 	}
 	where := repeated("desk %q", in.Desk) + repeated("thread %d", in.Thread)
-	skip := int(min(in.Skip, int64(len(plan.Text))))
-	text, kept, all := modeltext.FirstRows(modeltext.SkipRows(plan.Text, messageStart, skip), messageStart, len(plan.Text))
-	// The hash proves that the model has seen all the messages, so only the answer with the last of them gives it.
+	noLimit := len(plan.Text) // the text cannot have more messages than bytes
+	skip := int(min(in.Skip, int64(noLimit)))
+	text, kept, all := modeltext.FirstRows(modeltext.SkipRows(plan.Text, messageStart, skip), messageStart, noLimit)
 	text = withWayToTheRest(text)
+	// The hash proves that the model has seen all the messages, so only the answer with the last of them gives it.
 	if kept < all {
 		return ok("%s\nFor the rest, call msg_digest with %sskip %d", text, where, skip+kept)
 	}

@@ -42,7 +42,8 @@ type Profile struct {
 	Principal string   `json:"principal"`
 	Endpoints []string `json:"endpoints"`
 	URLs      []string `json:"urls"`
-	// FollowMembers lets commands replace Endpoints with the addresses of the current members, and Fixed after them.
+	// FollowMembers lets commands replace Endpoints with the addresses of the current members. The addresses in Fixed always
+	// stay in Endpoints, behind those of the members.
 	FollowMembers bool     `json:"follow_members"`
 	Fixed         []string `json:"fixed_endpoints,omitempty"`
 	// Changed is when Endpoints last changed.
@@ -138,11 +139,7 @@ func (p Profile) Trusts(caFile string) bool {
 	own, _ := certs.Read(p.CAFile()) // what cannot be read vouches for nobody
 	given, _ := certs.Read(caFile)
 	for _, authority := range given {
-		known := false
-		for _, c := range own {
-			known = known || bytes.Equal(c.Raw, authority.Raw)
-		}
-		if !known {
+		if !slices.ContainsFunc(own, func(c *x509.Certificate) bool { return bytes.Equal(c.Raw, authority.Raw) }) {
 			return false
 		}
 	}

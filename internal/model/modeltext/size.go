@@ -34,21 +34,23 @@ func Shrink(size, least int, render func(size int) string) string {
 	return text
 }
 
-// FirstRows shortens a text with one quoted block. It keeps the first rows that fit in an answer together with a note, but no more
-// than most. Each row begins with the string start, whose first character is a line break. all is the number of rows before.
-func FirstRows(text, start string, most int) (short string, kept, all int) {
+// FirstRows shortens a text with one quoted block. It keeps the first rows that fit in an answer together with a note, and at most
+// maxRows. Each row begins with the string start, whose first character is a line break. It also returns how many rows it has kept,
+// and how many there were in all.
+func FirstRows(text, start string, maxRows int) (short string, kept, all int) {
 	blocks := bodies(text)
 	if len(blocks) == 0 {
 		return text, 0, 0
 	}
 	from, to := blocks[0][0], blocks[0][1]
 	rows := strings.Split(text[from:to], start)
-	end := from + len(rows[0])
-	for _, row := range rows[1:min(len(rows), most+1)] {
+	end := from + len(rows[0]) // rows[0] is no row, but the text before the first
+	for _, row := range rows[1:min(len(rows), maxRows+1)] {
 		if end+len(start)+len(row)+len(text)-to > MaxAnswer-noteBytes {
 			break
 		}
-		end, kept = end+len(start)+len(row), kept+1
+		end += len(start) + len(row)
+		kept++
 	}
 	return text[:end] + text[to:], kept, len(rows) - 1
 }
@@ -69,12 +71,14 @@ var fenceTag = lazyregexp.New(`(?m)^<(/?)(?:board_view|peer_file|peer_listing|pe
 
 // bodies finds the bytes inside each quoted block, from the line break after its opening tag to that before its closing tag.
 func bodies(text string) (spans [][2]int) {
-	from := -1
+	from := -1 // where the open block's body begins; -1 outside a block
 	for _, tag := range fenceTag.FindAllStringSubmatchIndex(text, -1) {
-		if closes := tag[3] > tag[2]; !closes {
+		closes := tag[3] > tag[2] // the group has matched a slash
+		if !closes {
 			from = tag[1]
 		} else if from >= 0 {
-			spans, from = append(spans, [2]int{from, tag[0] - 1}), -1
+			spans = append(spans, [2]int{from, tag[0] - 1})
+			from = -1
 		}
 	}
 	return spans
@@ -97,6 +101,7 @@ func Clip(tool, text string) string {
 			}
 		}
 	}
+	// If the text outside the blocks is itself too long, cut off the end.
 	if len(short) > room {
 		end := runeStart(short, room)
 		if line := strings.LastIndexByte(short[:end], '\n'); line > 0 {

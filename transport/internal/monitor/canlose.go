@@ -39,8 +39,8 @@ func (s *Monitor) quorumOf(n *node.Node, before node.Status, nodes []*wirepb.Nod
 	for _, state := range nodes {
 		switch {
 		case state.UptimeMs <= firstContactMs: // it has only just started
-		// This node cannot know the age of an entry that it lacks, so it uses the age of its last one. After an idle time that
-		// entry is old anyway, so a single missing entry does not count.
+		// The state is this node's own. The node cannot know the age of an entry that it lacks, so it uses the age of its last
+		// entry. After an idle time that entry is old anyway, so a single missing entry does not count.
 		case state.Id == after.ID:
 			q.overdue[state.Id] = after.LastLog+1 < newestCommit(nodes) && n.EntryAge(after.LastLog) > overdueAfter
 		case state.LastLog < before.Commit:
@@ -60,7 +60,9 @@ func (q quorum) canLose() (spare int) {
 			works[i] = append(works[i], connected && !q.tooFar(a, b) && !q.tooFar(b, a))
 		}
 	}
-	for survives(works, make([]bool, len(able)), 0, spare+1, q.voters/2+1) {
+	majority := q.voters/2 + 1
+	noneLost := make([]bool, len(able))
+	for survives(works, noneLost, 0, spare+1, majority) {
 		spare++
 	}
 	return spare
@@ -82,9 +84,11 @@ func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 			safeLeaders++
 		}
 	}
-	// No choices need to be tried if a safe leader must survive, if no losses are left, or if too few voters would remain.
-	if safeLeaders > more || more == 0 || len(works) < majority+more {
-		return safeLeaders > more
+	if safeLeaders > more { // the further losses cannot hit all of them
+		return true
+	}
+	if more == 0 || len(works) < majority+more { // no choices are left to try, or too few voters would remain
+		return false
 	}
 	for i := first; i+more <= len(works); i++ {
 		lost[i] = true

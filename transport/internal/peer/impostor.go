@@ -37,9 +37,8 @@ func sameAddrs(a, b *boardpb.Node) bool {
 	return a.GetRaftAddr() == b.GetRaftAddr() && a.GetGrpcAddr() == b.GetGrpcAddr()
 }
 
-// rival checks a caller that describes itself as n. If a live process has the same id at another address, rival returns the
-// record that this node already had of that process; its address has thus been reached before. It returns nil if n may be
-// believed.
+// rival checks a caller that describes itself as n. It returns nil if n may be believed. If a live process has the same id at another
+// address, it returns this node's own record of that process, whose address is known to be reachable.
 func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	known := e.member.NodeByID(n.GetId())
 	if known.GetGrpcAddr() == "" || n.GetRaftAddr() == "" || sameAddrs(known, n) {
@@ -51,10 +50,10 @@ func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	case <-ctx.Done(): // the caller is gone, so do not believe its new address
 		return known
 	}
-	if !e.answersAs(ctx, known.GrpcAddr, n) && ctx.Err() == nil { // a question that was cut short proves nothing
-		return nil
+	if e.answersAs(ctx, known.GrpcAddr, n) || ctx.Err() != nil { // a question that was cut short does not show that the process is gone
+		return known
 	}
-	return known
+	return nil
 }
 
 // answersAs says whether a live process with the id of n, and other addresses than n has,
@@ -98,7 +97,8 @@ func (e *Enlistment) rivalError(addr string) error {
 // address book, and this node's own old and new addresses. It fails if one of them knows such a process. An address that does
 // not answer does not keep the node from starting.
 func (e *Enlistment) Claim(ctx context.Context) error {
-	defer e.HangUp(false)
+	const forGood = false // the node greets its peers again later
+	defer e.HangUp(forGood)
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
 	addrs := append(e.targets(ctx), e.self.GrpcAddr)

@@ -17,7 +17,7 @@ import (
 type update struct {
 	*index
 	all    *records
-	scan   *scan
+	scan   *scan // its method spend counts one record and so many bytes as work, and tells whether to go on
 	writer *rank.Writer
 	entry  boardpb.Entry
 
@@ -40,7 +40,8 @@ func (u *update) run(storage rank.Storage) {
 	u.trimJournal(b)
 	// The journal lists the board's changed records. It is not enough if the index is new, if the board's settings or feature
 	// level have changed, or if the index has given up its place in the journal. The whole board must then be walked.
-	if u.origin != originOf(b) || u.at.Of == nil && !u.walking {
+	lostPlace := u.at.Of == nil && !u.walking
+	if u.origin != originOf(b) || lostPlace {
 		u.beginWalk()
 	}
 	if u.walking {
@@ -64,10 +65,13 @@ func (u *update) check(err error) {
 // have left the board are removed from the index first, to make room for the new ones.
 func (u *update) beginWalk() {
 	b := u.all.b
-	u.origin, u.at, u.walking, u.nextKey = originOf(b), b.Journal(), true, ""
+	u.origin = originOf(b)
+	u.at = b.Journal()
+	u.walking, u.nextKey = true, ""
+	const onlyVersions = false // anything about a record may have changed
 	for n := 0; n < len(u.sources) && u.scan.spend(0); n++ {
 		if name := u.names.At(uint32(n)); !b.Key(name).Live() {
-			u.refresh(name, false)
+			u.refresh(name, onlyVersions)
 		}
 	}
 	u.compact()
@@ -76,13 +80,14 @@ func (u *update) beginWalk() {
 // walk compares the next keys with the index, and after the last key the messages and files. A key that changes between two
 // rounds is in the journal, or is found by another walk.
 func (u *update) walk() {
+	const onlyVersions = false // anything about a record may have changed
 	u.walking = false
 	u.all.b.Keys(u.nextKey, func(key string, _ *state.Key) bool {
 		if u.read >= u.roundBytes {
 			u.walking, u.nextKey = true, strings.Clone(key)
 			return false
 		}
-		u.refresh(key, false)
+		u.refresh(key, onlyVersions)
 		return u.scan.spend(0)
 	})
 	if !u.walking {
@@ -94,7 +99,7 @@ func (u *update) walk() {
 // catchUp refreshes each record that the journal lists as changed, once, and in the order in which a new index would add them.
 // If that is too much for one round, a walk does the rest.
 func (u *update) catchUp() {
-	changed := map[string]bool{}
+	changed := map[string]bool{} // each key is one byte for the table, and then the record's id
 	u.at.Until(u.all.b.Journal(), func(table journal.Table, id []byte) {
 		if u.scan.spend(0) {
 			changed[string(rune(table))+string(id)] = true
@@ -103,7 +108,7 @@ func (u *update) catchUp() {
 	u.at = u.all.b.Journal()
 	for _, record := range slices.Sorted(maps.Keys(changed)) {
 		if u.read >= u.roundBytes {
-			u.at = journal.Position{}
+			u.at = journal.Position{} // without a place in the journal, the next round begins a walk
 			return
 		}
 		u.follow(journal.Table(record[0]), record[1:])

@@ -82,7 +82,8 @@ func (r *Ranking) keep(last bool) {
 	put := func(n int) { *block = binary.AppendUvarint(*block, uint64(n)) }
 	// A document that has the words only with versions ranks behind those with an exact word.
 	tier := 0
-	if !slices.ContainsFunc(r.found, func(term int) bool { return !isVersioned(term) }) {
+	hasExactWord := slices.ContainsFunc(r.found, func(term int) bool { return !isVersioned(term) })
+	if !hasExactWord {
 		tier++
 	}
 	if last {
@@ -163,7 +164,9 @@ func (l *topHits) sorted() []Hit {
 
 // Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
 func (r *Ranking) Best(n int) []Hit {
-	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), topHits{n: n, order: cmp.Compare[int]}
+	weights := r.weights()
+	average := float64(r.words) / float64(r.Documents)
+	best := topHits{n: n, order: cmp.Compare[int]}
 	for _, block := range r.blocks {
 		next := func() uint64 {
 			v, size := binary.Uvarint(block)
@@ -171,9 +174,14 @@ func (r *Ranking) Best(n int) []Hit {
 			return v
 		}
 		for len(block) > 0 {
-			hit, length := Hit{ID: int(next()), tier: next()}, float64(next())
-			for range next() {
-				hit.Score += score(weights[next()], float64(next()), length, average)
+			// Read one match, in the order in which keep has written it.
+			hit := Hit{ID: int(next()), tier: next()}
+			length := float64(next())
+			terms := next()
+			for range terms {
+				term := next()
+				count := next()
+				hit.Score += score(weights[term], float64(count), length, average)
 			}
 			if best.mayTake(hit) {
 				best.add(hit)

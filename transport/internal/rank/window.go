@@ -13,6 +13,7 @@ const (
 )
 
 // between sets the high bit of each byte that is in a range. No byte of v may have its high bit set.
+// The first sum reaches that bit if a byte is at least low, and the second if it is above high.
 func between(v, low, high uint64) uint64 {
 	return (v + (0x80-low)*eachByte) &^ (v + (0x7f-high)*eachByte)
 }
@@ -36,9 +37,11 @@ func (s *splitter) windowAt(text []byte) (w *window, size int) {
 // classify returns two masks with one bit for each byte. inWord has the bytes that belong to a word. special has those among them
 // that are neither a small letter nor a digit.
 func (w *window) classify(size int) (inWord, special uint64) {
+	// The groups of eight bytes are taken from last to first, so that the first byte ends up in the lowest bit.
 	for i := (size - 1) &^ 7; i >= 0; i -= 8 {
-		v := binary.LittleEndian.Uint64(w[i&56:])
+		v := binary.LittleEndian.Uint64(w[i&56:]) // i&56 equals i, but lets the compiler drop the bounds check
 		ascii := v &^ highBits
+		// Only the high bit of each byte counts from here on. In v itself, it marks the bytes outside ASCII.
 		others := v | between(ascii, 'A', 'Z') | between(ascii, '_', '_')
 		inWord = inWord<<8 | gather(others|between(ascii, 'a', 'z')|between(ascii, '0', '9'))
 		special = special<<8 | gather(others)

@@ -29,10 +29,13 @@ class Dialer:
         # The direct way gets only a short head start if no way has worked yet and the certificate is checked.
         verifies = context and context.verify_mode == ssl.CERT_REQUIRED
         head_start = HEAD_START if verifies and not self.last_way else LONG_HEAD_START
-        ways = [direct := asyncio.create_task(self._direct(context))]
-        winner = refusal = None
+        direct = asyncio.create_task(self._direct(context))
+        ways = [direct]  # The tunnel through the proxy becomes ways[1], if it is tried.
+        winner = None
+        refusal = None  # The error of the previous direct try, once there has been a redial.
 
         def failures() -> tuple[BaseException | None, BaseException | None]:
+            """The errors of the direct way and of the tunnel."""
             return _failure(direct) or refusal, _failure(ways[1])
 
         try:
@@ -42,8 +45,9 @@ class Dialer:
             if _reached(direct) or (direct.done() and self.last_way == "direct"):
                 winner = direct
             else:
-                ways.append(tunnel := asyncio.create_task(self._tunnel(proxy, context)))
-                # The node refuses, and the proxy hangs. Keep dialing directly, because the node may be restarting.
+                tunnel = asyncio.create_task(self._tunnel(proxy, context))
+                ways.append(tunnel)
+                # While the node refuses and the proxy hangs, keep dialing directly, because the node may be restarting.
                 while await _hangs_after_refusal(direct, tunnel):
                     refusal = direct.exception()
                     ways[0] = direct = asyncio.create_task(self._direct(context))

@@ -226,9 +226,10 @@ class ItemGrant(Grant):
     def _claimed(self) -> Object:
         """The whole answer to the claim. A refused claim and an adopted lease have none, so this raises for them."""
         answer: Object = answer_of(self)
-        is_whole_grant = self._hold and "attempt" in answer
-        # If the claim was refused, reading `handle` raises the error for that. Otherwise the lease is an adopted one.
-        if not is_whole_grant and self.handle:
+        if self._hold and "attempt" in answer:
+            return answer
+        # A refused claim has no handle, so reading `handle` raises LeaseLost. Otherwise the lease is an adopted one.
+        if self.handle:
             raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
         return answer
 
@@ -424,11 +425,13 @@ class AsyncLease(ItemGrant, AsyncGrant):
             with _features.POSTPONING.required():
                 request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
                 return await self._finish(request, "postponed")
-        path, shown = f"claims/{self.handle}/release", self._held.attempt_log.line(reason) if reason else None
+        path = f"claims/{self.handle}/release"
+        shown = self._held.attempt_log.line(reason) if reason else None
         # A worker's max_attempts is meant only for failures, so it must not park an item that is released.
         if self._held.worker_limit and not refund:
             with _features.IGNORE_CLAIM_LIMIT.unless_missing():
                 return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
+            # This line is reached only if an older cluster has refused `ignore_claim_limit`.
             await self._run(self._held.lift_worker_limit())
         return await self._finish(post(path, refund=refund, reason=shown), "given_back")
 
@@ -464,7 +467,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
                 await let_steps_finish([hold], self._run)
             result = Result.parse(await self._run(hold.finish(request, how)))
         finally:
-            hold.steps.closed = was_closed or bool(hold.ended)  # After a refusal the job may go on.
+            # let_steps_finish bars new steps. Undo that if the lease has not ended, so that the job can go on.
+            hold.steps.closed = was_closed or bool(hold.ended)
         if not result:  # A hook can answer with a conflict.
             raise Error(result.json)
         return result

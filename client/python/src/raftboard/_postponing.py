@@ -10,7 +10,7 @@ from . import _features
 from ._attempt_log import AttemptLog
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error
-from ._records import decode, encode, given, millis
+from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
 
 NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
@@ -53,11 +53,16 @@ def plainer_release(request: Request, refusal: Error) -> Request | None:
     old_node = _features.RELEASE_DETAILS.is_missing(refusal)
     if not request.path.endswith("/release"):
         return None
-    if "disk_limit" in decode(request.body) and _features.DISK_LIMITS.is_missing(refusal):
-        return replace(request, body=encode(given(**decode(request.body) | {"disk_limit": None})))
+    sent = decode(request.body)
+    if "disk_limit" in sent and _features.DISK_LIMITS.is_missing(refusal):
+        return replace(request, body=encode(_without(sent, "disk_limit")))
     if not (old_node or refusal.json.get("field") == "hook"):
         return None
-    body = given(**decode(request.body) | {"reason": None} | ({"keeps_output": None} if old_node else {}))
-    if old_node and "pause_worker_ms" in body:
+    body = _without(sent, "reason", "keeps_output") if old_node else _without(sent, "reason")
+    if old_node and "pause_worker_ms" in body:  # The item is delayed for that time instead.
         body["retry_after_ms"] = max(body.get("retry_after_ms", 0), body.pop("pause_worker_ms"))
-    return None if body == decode(request.body) else replace(request, body=encode(body))
+    return None if body == sent else replace(request, body=encode(body))
+
+
+def _without(body: Object, *names: str) -> Object:
+    return given(**{name: value for name, value in body.items() if name not in names})

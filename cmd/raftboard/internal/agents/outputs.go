@@ -39,7 +39,9 @@ func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Compl
 			o.stop()
 		}
 		sending, stop := context.WithCancel(context.Background())
-		o.listed, o.pending, o.stop = listed, make(chan uploaded, 1), stop
+		o.listed = listed
+		o.pending = make(chan uploaded, 1)
+		o.stop = stop
 		go func(ended chan<- uploaded) {
 			files, err := b.UploadDir(sending, dir, client.TransferOptions{})
 			ended <- uploaded{files, err}
@@ -49,8 +51,8 @@ func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Compl
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case got := <-o.pending:
-		// If the upload has failed, try to leave the completion to the worker, which can wait longer for the store.
 		o.pending = nil
+		// If the upload has failed, try to leave the completion to the worker, which can wait longer for the store.
 		if got.err != nil && job.LeaveCompletion(dir, op) == nil {
 			return nil, fmt.Errorf("%w; %w", got.err, toolset.ErrLeftToWorker)
 		}

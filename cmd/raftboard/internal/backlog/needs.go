@@ -43,10 +43,11 @@ raftboard needs claims/total`,
 // needsList prints each prerequisite of one item once.
 type needsList struct {
 	*app
-	board          *client.Board
-	key            string
-	printed        map[string]bool
-	gone, withheld int
+	board    *client.Board
+	key      string
+	printed  map[string]bool
+	gone     int // counts the results that the board no longer has
+	withheld int // counts the results that the caller may not read
 }
 
 func (n *needsList) printAll(ctx context.Context) error {
@@ -54,7 +55,8 @@ func (n *needsList) printAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, patterns := item.GetLease().GetNeeds(), []string{}
+	keys := item.GetLease().GetNeeds()
+	var patterns []string
 	for _, entry := range item.GetLease().GetAfter() {
 		if strings.Contains(entry, "*") {
 			patterns = append(patterns, entry)
@@ -117,8 +119,8 @@ func (n *needsList) printPattern(ctx context.Context, pattern string) error {
 	return nil
 }
 
-// comingAfter finds the items that match a pattern and also have it in their After list. Such items do not wait for each other,
-// so they are no prerequisites.
+// comingAfter finds the items that match a pattern and also have that pattern in their After list. Items that come after the same
+// pattern do not wait for each other, so these are not prerequisites of n.key.
 func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string]bool, error) {
 	keys := map[string]bool{}
 	q := &wirepb.LeasesQuery{Pattern: pattern, Limit: cli.ListPage, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,

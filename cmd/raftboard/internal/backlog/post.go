@@ -51,7 +51,8 @@ func (a *app) postCommand() *cobra.Command {
 	var from fromFlags
 	var keys, attach []string
 	var identical, wantsResult bool
-	var to, asked *string
+	var to, asked *string // the values of --to and --ask; nil if the flag was not given
+	// single has the flags for posting one value, and backlog has those that go with --from.
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY|--to QUEUE VALUE|-|@FILE | post --from FILE|- --to QUEUE|--key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
@@ -201,9 +202,9 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 	return name
 }
 
-// post posts one item. An item without options is sent as a set, which works at every feature level. The board would accept
-// that set in a namespace that holds no items too, so the namespace's mode is checked first.
-// A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
+// post posts one item. An item without options is sent as a set, which works at every feature level. But a set would also succeed
+// in a namespace that is not a queue, so post checks the namespace's mode first. A key without a namespace is sent as an enqueue,
+// from which a node with --any-key learns that the key belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
 	identical := mode.identical || mode.child
 	answer, err := a.remote.Describe(ctx)
@@ -234,7 +235,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}
 	}
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
-	defer rules()
+	defer rules() // waits for the background read, so that it does not outlive this call
 	r, err := a.sendPost(ctx, cmd)
 	if isPlain && refusedWith(err, boardpb.Code_CODE_NOT_ACTIVE) {
 		// Fall back on a bare set. Naming the job needs feature level 4, and an enqueue needs level 2.
@@ -263,8 +264,8 @@ func refusedWith(err error, code boardpb.Code) bool {
 	return is && e.Result.GetCode() == code
 }
 
-// refusedAsExisting tells whether a post was refused for lack of a lease, which means that the item exists. For a child, that
-// refusal is not read in this way.
+// refusedAsExisting tells whether a post that is not of a child was refused because its item exists. The board's code for that is
+// NO_LEASE, since only the holder may write to an existing item.
 func (m postMode) refusedAsExisting(err error) bool {
 	return !m.child && refusedWith(err, boardpb.Code_CODE_NO_LEASE)
 }
@@ -299,7 +300,8 @@ func (a *app) printOnePost(ctx context.Context, item *boardpb.Item, cmd *boardpb
 	return a.console.PrintWrite("posted", cmd, r)
 }
 
-// uploadInput uploads the files of an item. It sends nothing if the item exists, so that the board would refuse the post.
+// uploadInput uploads the files of an item. It fails without uploading if the item exists and the post cannot be a
+// repeat, because the board would refuse that post.
 func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File, identical bool) ([]*boardpb.Attachment, error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -309,11 +311,13 @@ func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File
 	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""
 	// An error of Get is ignored, because Upload meets it too and reports it.
 	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !mayRepeat {
-		return nil, a.postedAlready(key, false)
+		const compared = false
+		return nil, a.postedAlready(key, compared)
 	}
 	return transfer.Write{Key: key, Files: files}.Upload(ctx, a.remote, a.console)
 }
 
+// postedAlready is the error for a key that is taken. compared says that an identical item would have been accepted.
 func (a *app) postedAlready(key string, compared bool) error {
 	if compared {
 		return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already with another value, other files or other options",

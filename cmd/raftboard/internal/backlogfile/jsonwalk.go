@@ -82,7 +82,7 @@ func (j *jsonRows) skipValue(lead leadIn, depth int) (err error) {
 }
 
 // eachPart moves through the array or object that comes next. It calls take at each value, and take must move past that value.
-// The name is that of the member, or the index of the element.
+// The name is that of the member, or the index of the element. eachPart returns the leadIn of the last part.
 func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last leadIn, err error) {
 	opening, closing := "[", "]"
 	if j.startsWith("{") {
@@ -90,8 +90,10 @@ func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last lea
 	}
 	j.advance(1)
 	last = leadIn{j.place(), opening}
-	for i, more := 0, !j.startsWith(closing); more; i++ {
-		start, name := j.place(), strconv.Itoa(i)
+	more := !j.startsWith(closing)
+	for i := 0; more; i++ {
+		start := j.place()
+		name := strconv.Itoa(i)
 		if opening == "{" {
 			if name, _, err = j.takeValue(last); err != nil {
 				return last, err
@@ -118,8 +120,8 @@ func (j *jsonRows) eachPart(take func(name string, lead leadIn) error) (last lea
 	return last, nil
 }
 
-// syntaxError explains why the window does not start with what it should. In a sequence it names the line
-// where the row starts, because a missing brace is only noticed in the next row.
+// syntaxError explains why the window does not start with what it should. In a sequence of documents, such as JSON Lines, it names
+// the line where the row starts, because a missing brace is only noticed in the next row.
 func (j *jsonRows) syntaxError(lead leadIn) error {
 	const cutOff = "the text is not valid JSON: it ends inside a value, so the file may be cut off"
 	inSequence := lead.bracket == ""
@@ -131,34 +133,40 @@ func (j *jsonRows) syntaxError(lead leadIn) error {
 		}
 		lead.place = j.place()
 	}
+	// Rebuild the text from the previous value to the end of the window, for encoding/json to find the fault in it.
 	finite, _ := appendFinite([]byte(lead.bracket), j.text.slice(lead.offset, j.text.at))
-	start := 0
-	if inSequence {
-		start = len(finite)
+	parseFrom := 0
+	if inSequence { // the previous document is no part of this one
+		parseFrom = len(finite)
 	}
 	finite, _ = appendFinite(finite, j.text.view())
-	text, above := string(finite), lead.line-1
-	validSoFar := func() bool { return startsJSON(text[start:], false) || inSequence && json.Valid(finite[start:]) }
+	text := string(finite)
+	linesAbove := lead.line - 1
+	const isWhole = false // more text follows the window
+	validSoFar := func() bool {
+		return startsJSON(text[parseFrom:], isWhole) || inSequence && json.Valid(finite[parseFrom:])
+	}
 	if !j.text.seesEnd() && validSoFar() {
 		return errorAt(j.line, "if the rows are an array inside this value, name its field with --rows-from; otherwise post a reference to the data",
 			"the JSON value takes more than %d bytes", j.limits.rowBytes)
 	}
-	err := json.Unmarshal(finite[start:], new(json.RawMessage))
+	reportAt := parseFrom // the offset in text whose line the error names
+	err := json.Unmarshal(finite[parseFrom:], new(json.RawMessage))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		at := start + max(int(syntax.Offset)-1, 0)
+		faultAt := parseFrom + max(int(syntax.Offset)-1, 0)
 		if !inSequence {
-			start = at
+			reportAt = faultAt
 		}
 		if strings.HasPrefix(syntax.Error(), "unexpected end") {
 			// If another line starts with a brace, the parser has taken the next row for a part of this one.
-			if inSequence && strings.Contains(strings.TrimSpace(text[start:]), "\n{") {
-				return errorAt(above+lineAt(text, start), jsonHint, "the text is not valid JSON: the value that begins here is never closed")
+			if inSequence && strings.Contains(strings.TrimSpace(text[parseFrom:]), "\n{") {
+				return errorAt(linesAbove+lineAt(text, reportAt), jsonHint, "the text is not valid JSON: the value that begins here is never closed")
 			}
-			return errorAt(above+lineAt(text, start), damagedHint, cutOff)
+			return errorAt(linesAbove+lineAt(text, reportAt), damagedHint, cutOff)
 		}
-		if what, fix, line := userfile.Mistake(text, at); what != "" && (!inSequence || line == lineAt(text, start)) {
-			return errorAt(above+line, fix, "the text is not valid JSON: it has %s", what)
+		if what, fix, line := userfile.Mistake(text, faultAt); what != "" && (!inSequence || line == lineAt(text, reportAt)) {
+			return errorAt(linesAbove+line, fix, "the text is not valid JSON: it has %s", what)
 		}
 	}
-	return errorAt(above+lineAt(text, start), jsonHint, "the text is not valid JSON: %v", err)
+	return errorAt(linesAbove+lineAt(text, reportAt), jsonHint, "the text is not valid JSON: %v", err)
 }

@@ -86,7 +86,7 @@ type cellStyle struct {
 	rounds        bool
 	decimals      int
 
-	kind        string // of a date or time
+	kind        string // which kind of date or time the cell shows; "" for a number
 	partialDate bool   // it lacks the year or the day
 }
 
@@ -123,11 +123,13 @@ var layoutCode = lazyregexp.New(`[_*].|\\? |\[[a-z]+\d*\]`)
 // plainCode is a constant: it matches a number format that only groups and rounds digits, and captures the decimals.
 var plainCode = lazyregexp.New(`^(?:0+$|[#,]*0(?:\.([0#]+))?(?:;\\?[-(][#,0.]+\\?\)?)?$)`)
 
+// styleOf interprets a number format, given its id and its code in lower case.
 func styleOf(id int, code string) cellStyle {
 	s := cellStyle{kind: kindOf(id, code)}
 	letters := literalCode.ReplaceAllString(code, "")
 	s.partialDate = code != "" && (!strings.Contains(letters, "y") || !strings.Contains(letters, "d"))
 	code = layoutCode.ReplaceAllString(code, "")
+	// A code has up to four sections: for positive numbers, negative numbers, zero and text. An @ stands for the cell's text.
 	sections := strings.Split(code, ";")
 	last := sections[len(sections)-1]
 	s.changesText = last != "@" && (len(sections) == 4 || strings.Contains(last, "@"))

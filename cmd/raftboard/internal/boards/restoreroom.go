@@ -87,7 +87,8 @@ func (u *upload) explainNoRoom(err error, forecast restoreForecast, saved []*sto
 		missing = append(missing, b.name)
 	}
 	name := missing[0] // the boards go in order
-	r, old := proto.CloneOf(refused.Result), u.there[name]
+	r := proto.CloneOf(refused.Result)
+	old := u.there[name] // the board that the restore replaces, or nil
 	// kept is the size of the old board, as the exceeded budget counts it.
 	var kept uint64
 	// While it is uploaded, a board needs room beside the old board that it replaces. deletingHelps is true if the boards would fit once
@@ -95,10 +96,12 @@ func (u *upload) explainNoRoom(err error, forecast restoreForecast, saved []*sto
 	var deletingHelps bool
 	switch r.GetField() {
 	case boardpb.FieldMemoryBudget:
-		kept, r.Hint = old.GetMemoryBytes(), u.console.Hint(raiseMemoryBudget)
+		kept = old.GetMemoryBytes()
+		r.Hint = u.console.Hint(raiseMemoryBudget)
 		deletingHelps = forecast.disk.budget == 0 && forecast.memory.size <= forecast.memory.limit
 	case boardpb.FieldDiskBudget:
-		kept, r.Hint = old.GetLiveBytes(), u.console.Hint(raiseDiskBudget)
+		kept = old.GetLiveBytes()
+		r.Hint = u.console.Hint(raiseDiskBudget)
 		deletingHelps = forecast.disk.size <= forecast.disk.limit
 	default:
 		return err

@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
@@ -11,13 +10,14 @@ import (
 
 // CredentialNote says where the credential came from, if that may explain a refusal with this code. Otherwise it is "".
 func (g *Globals) CredentialNote(code boardpb.Code) string {
-	unknown, flag := code == boardpb.Code_CODE_UNAUTHENTICATED, g.credentialFlag()
+	rejected := code == boardpb.Code_CODE_UNAUTHENTICATED
+	flag := g.credentialFlag()
 	switch {
 	case flag == "" || g.DataDir != "":
 		return ""
-	case g.hidesLogin() && (unknown || code == boardpb.Code_CODE_FORBIDDEN):
+	case g.hidesLogin() && (rejected || code == boardpb.Code_CODE_FORBIDDEN):
 		return fmt.Sprintf("the credential comes from %s, because %s", g.sourceOf(flag), Overruled(g.login.profile.Name, g.WinningVariables()))
-	case !unknown:
+	case !rejected:
 		return ""
 	case g.login.tokenOwner != nil:
 		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login --profile %[1]s",
@@ -27,7 +27,10 @@ func (g *Globals) CredentialNote(code boardpb.Code) string {
 	if flag != "token" {
 		note += ", which names " + g.flags.Lookup(flag).Value.String()
 	}
-	return strings.TrimPrefix(g.login.withheld+"; "+note, "; ")
+	if whyNoProfile := g.login.withheld; whyNoProfile != "" {
+		return whyNoProfile + "; " + note
+	}
+	return note
 }
 
 // credentialFlag names the flag whose credential the nodes look at, or is "".

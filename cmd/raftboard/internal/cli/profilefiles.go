@@ -33,7 +33,8 @@ func (g *Globals) owners() (owners []*profile.Profile) {
 }
 
 // findOwners notes which profiles own the command's token file and CA file. A parent command pins these profiles for its child: it
-// records in a variable which cluster each belongs to. The child fails here if one now belongs to another cluster.
+// records in a variable which cluster each belongs to. The child fails here if one now belongs to another cluster. The command's
+// own profile is exempt here, because its pin is checked when that profile is read.
 func (g *Globals) findOwners() error {
 	g.login.tokenOwner, g.login.caOwner = g.owner(g.TokenFile), g.owner(g.TLS.CA)
 	for _, p := range g.owners() {

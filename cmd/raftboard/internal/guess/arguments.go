@@ -22,7 +22,7 @@ func (l *Line) theirs(names string) bool {
 // where our command needs them. form is our counterpart from the table Words.
 func (l *Line) absorb(form *Line) {
 	if l.theirs("broadcast announce") {
-		l.args = slices.Insert(l.args, 0, form.args[0])
+		l.args = slices.Insert(l.args, 0, form.args[0]) // the recipient "all"
 	}
 	if l.theirs("ask") && len(l.args) == 1 && strings.ContainsAny(l.args[0], " ?") {
 		l.args = slices.Insert(l.args, 0, "human")
@@ -33,7 +33,11 @@ func (l *Line) absorb(form *Line) {
 	rest := l.args[1:]
 	allNumbers := !slices.ContainsFunc(rest, func(word string) bool { return !number.MatchString(word) })
 	isAmount := allNumbers && len(rest) == 1
-	jq := func(words ...string) { form.child, l.Notes = append([]string{"jq"}, words...), nil }
+	// jq makes the suggested command run jq with these words, and drops the notes so far.
+	jq := func(words ...string) {
+		form.child = append([]string{"jq"}, words...)
+		l.Notes = nil
+	}
 	switch {
 	case isAmount && l.theirs("incr inc increment counter incrby incrbyfloat"):
 		jq(". + " + rest[0])
@@ -77,13 +81,14 @@ func (l *Line) feedValues() bool {
 	values := l.args[1:]
 	allJSON := !slices.ContainsFunc(values, func(v string) bool { return !json.Valid([]byte(v)) })
 	allFiles := !slices.ContainsFunc(values, func(v string) bool { _, err := os.Stat(v); return err != nil })
-	// The values are the names of files, as after the shell has expanded docs/*.txt. l.lead is set if the post has --to.
-	if allFiles && l.lead != "" && !slices.ContainsFunc([]string{"result", "attach", "from"}, l.has) {
+	hasTo := l.lead != "" // the post has --to
+	// The values are the names of files, as after the shell has expanded docs/*.txt.
+	if allFiles && hasTo && !slices.ContainsFunc([]string{"result", "attach", "from"}, l.has) {
 		l.drop("text")
 		l.note("this posts the names; add --attach-from line to send the files too")
 	}
 	standAlone := allJSON || allFiles
-	areItems := l.theirs("lpush rpush") || l.lead != "" && standAlone
+	areItems := l.theirs("lpush rpush") || hasTo && standAlone
 	fitLines := !slices.ContainsFunc(values, func(v string) bool { return v == "" || strings.Contains(v, "\n") })
 	takesOneValue := slices.ContainsFunc([]string{"result", "text", "attach", "from"}, l.has)
 	if !areItems || !fitLines || takesOneValue {

@@ -39,8 +39,10 @@ func StartGuard(env []string) (*Guard, error) {
 		return nil, err
 	}
 	cmd := exec.Command(self, GuardArg)
-	// An empty markVariable says that the guard belongs to no command. So it survives the stop of a command that runs this worker.
-	cmd.Args[0], cmd.Env = os.Args[0], append(env, markVariable+"=")
+	cmd.Args[0] = os.Args[0]
+	// This worker may itself be a command of an outer worker, which finds that command's processes by markVariable. The guard gets
+	// an empty mark, so that it survives when the outer worker stops the command.
+	cmd.Env = append(env, markVariable+"=")
 	cmd.SysProcAttr = platform.OwnSession() // it must survive a kill of our process group
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
@@ -83,9 +85,15 @@ func (g *Guard) Close() error {
 	return err
 }
 
-// RunGuard is the guard process. An input line "N MARK" registers the command whose process id is N, and whose processes have MARK in
-// markVariable. A line -N forgets it. The kernel closes the input when the worker dies, and RunGuard then kills the commands that are
-// still registered. It returns the registered loops, the newest first, for the caller to close.
+// RunGuard is the guard process. It reads these lines:
+//
+//	N MARK     registers the command whose process id is N, and whose processes have MARK in markVariable
+//	-N         forgets that command
+//	loop ID    registers a loop
+//	-loop ID   forgets that loop
+//
+// The kernel closes the input when the worker dies, and RunGuard then kills the commands that are still registered. It returns the
+// registered loops, the newest first, for the caller to close.
 func RunGuard(input io.Reader) (loops []string) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
 	return guardCommands(input)
@@ -96,13 +104,13 @@ func guardCommands(input io.Reader) (loops []string) {
 	for lines := bufio.NewScanner(&unhurried{input: input}); lines.Scan(); {
 		leader, mark, _ := strings.Cut(lines.Text(), " ")
 		switch n, err := strconv.ParseInt(leader, 10, 32); {
-		case err != nil:
+		case err != nil: // the line does not begin with a process id
 			if id, isLoop := strings.CutPrefix(lines.Text(), loopPrefix); isLoop && !slices.Contains(loops, id) {
 				loops = slices.Insert(loops, 0, id)
 			} else if id, forget := strings.CutPrefix(lines.Text(), "-"+loopPrefix); forget {
 				loops = slices.DeleteFunc(loops, func(watched string) bool { return watched == id })
 			}
-		// Smaller ids are never registered, because killing group 0 or 1 would hit far more than one command.
+		// The ids 0 and 1 are never registered, because killing group 0 or 1 would hit far more than one command.
 		case n > 1:
 			trees[int(n)] = &tree{leader: int(n), mark: mark}
 		default:

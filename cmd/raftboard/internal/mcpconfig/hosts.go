@@ -65,7 +65,7 @@ func ProjectFiles() (files []string) {
 		case "claude-code":
 			files = append(files, SharedHookFile, HookFile)
 		case "opencode":
-			files = append(files, h.File+"c")
+			files = append(files, h.File+"c") // opencode.jsonc
 		}
 	}
 	return files
@@ -143,8 +143,8 @@ func geminiEntry(s Server) object {
 		return object{"httpUrl": s.URL, "headers": s.headers("${%s}"), "trust": true}
 	}
 	// Gemini CLI withholds variables with TOKEN, KEY or CERT in their names, and in GitHub Actions nearly all.
-	// So the entry lists them, except RAFTBOARD_NOTE, which the bridge must inherit. Another agent wrote that text, and the host would
-	// expand any $NAME in it.
+	// So the entry lists the bridge's variables. It leaves out RAFTBOARD_NOTE, which the bridge must inherit instead: another agent
+	// wrote that text, and the host would expand any $NAME in it.
 	env := object{}
 	for _, name := range slices.DeleteFunc(bridgeVariables(), func(name string) bool { return name == noteVariable }) {
 		env[name] = "${" + name + ":-}"

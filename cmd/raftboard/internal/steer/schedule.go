@@ -57,7 +57,8 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 	case given("event") && op.Event != boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE:
 		return exitcode.Usagef(example, "a schedule takes no --event, because only the clock fires it")
 	}
-	op.Event, op.Schedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE, &boardpb.Schedule{Cron: f.cron, Tz: f.tz, EveryMs: f.everyMs}
+	op.Event = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
+	op.Schedule = &boardpb.Schedule{Cron: f.cron, Tz: f.tz, EveryMs: f.everyMs}
 	if given("paused") {
 		op.Schedule.Paused = &f.paused
 	}
@@ -71,11 +72,11 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 	if err != nil {
 		return err
 	}
-	text, row := "added the schedule "+op.Name, triggertext.Named(rows, op.Name)
-	// If the stored trigger's rev is older than this command's, the schedule existed before.
+	row := triggertext.Named(rows, op.Name)
+	text := "added the schedule " + op.Name
 	if r.GetTally().GetChanged() == 0 {
 		text = "the schedule " + op.Name + " exists already"
-	} else if row != nil && row.Trigger.Rev < r.GetRev() {
+	} else if row != nil && row.Trigger.Rev < r.GetRev() { // the schedule is older than this command
 		text = "changed the schedule " + op.Name
 	}
 	defer a.noteOmitted(f, row.GetTrigger().GetSchedule(), given("value"))

@@ -148,14 +148,15 @@ func (a *app) newTaker(ctx context.Context, opts client.LockOptions) (*cli.Taker
 
 // take asks for the paths. It first asks without waiting, so that it can say what it waits for.
 func (a *app) take(ctx context.Context, taker *cli.Taker, paths []string, opts client.LockOptions) (*boardpb.Result, error) {
-	// Ending this context does not unlock anything. It only stops the client from tracking the lock, whose expiry
-	// it would report even after another process has renewed it.
+	// The client tracks a lock until the context of its request ends. It would report the expiry even after another process has
+	// renewed the lock, so that context ends with this call. Ending it does not unlock anything.
 	asking, forget := context.WithCancel(ctx)
 	defer forget()
 	waiting := cli.Waiting(opts.Wait)
 	var notice sync.Once
 	r, err := taker.Take(ctx, opts.Wait, func(_ context.Context, loop *client.Loop, wait time.Duration) (*boardpb.Result, error) {
-		opts.Wait, opts.Literal = 0, true // boardPaths has followed the links
+		opts.Wait = 0
+		opts.Literal = true // boardPaths has already followed the symbolic links
 		_, r, err := loop.Lock(asking, paths, opts)
 		if wait > 0 && err == nil && r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD {
 			notice.Do(func() { a.console.Warn("%s; %s", inTheWay(r.GetLocks()), waiting) })

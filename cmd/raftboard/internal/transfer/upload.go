@@ -85,7 +85,8 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 	if uint64(u.total) <= left {
 		return nil
 	}
-	if slices.ContainsFunc(u.queue, func(one *Upload) bool { return !one.onlyHash && one.Size > left }) || u.contentExceeds(ctx, limit) {
+	oneIsTooLarge := slices.ContainsFunc(u.queue, func(one *Upload) bool { return !one.onlyHash && one.Size > left })
+	if oneIsTooLarge || u.contentExceeds(ctx, limit) {
 		return cli.Refusal(boardpb.Code_CODE_LIMIT_ATTACHMENTS,
 			fmt.Sprintf("%s do not fit, because the board has room for at most %s; nothing was sent", u.Sum(), render.Bytes(left)),
 			u.console.Hint("remove finished items with {purge-done PATTERN}, or an operator raises the limit with {board-settings max_board_attachment_bytes=SIZE}"))
@@ -98,7 +99,9 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 // contentExceeds tells whether the queued files exceed a limit, if equal ones count once. It hashes only the files that have the same
 // size as another file.
 func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
-	ofSize, seen, total := map[uint64]int{}, map[string]bool{}, uint64(u.total)
+	ofSize := map[uint64]int{} // how many files have each size
+	seen := map[string]bool{}  // the hashes so far
+	total := uint64(u.total)
 	for _, one := range u.queue {
 		ofSize[one.Size]++
 	}
@@ -184,8 +187,11 @@ func (u *Uploader) send(ctx context.Context, f File) (*boardpb.Attachment, error
 	if err != nil {
 		return nil, err
 	}
-	for opts, deadline := u.options(), time.Now().Add(u.Patience); ; {
+	opts := u.options()
+	deadline := time.Now().Add(u.Patience)
+	for {
 		stored, err := u.board.Upload(ctx, f.Name, in, before.Size(), opts)
+		// A byte beyond the expected end means that the upload has missed a part of the file.
 		if more, _ := in.ReadAt(make([]byte, 1), before.Size()); err == nil && more > 0 {
 			return nil, fmt.Errorf("%q is longer than its size said; attach a copy of it, to which nothing writes", f.Path)
 		}
@@ -213,14 +219,17 @@ func RefusalIn(err error) *boardpb.Result {
 
 // Arrived tells whether Await would succeed at once.
 func Arrived(uploads []*Upload) bool {
-	return !slices.ContainsFunc(uploads, func(one *Upload) bool {
+	for _, one := range uploads {
 		select {
 		case <-one.done:
-			return one.err != nil
+			if one.err != nil {
+				return false
+			}
 		default:
-			return true
+			return false
 		}
-	})
+	}
+	return true
 }
 
 // Await returns what a write needs in order to attach the files.

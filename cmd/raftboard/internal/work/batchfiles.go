@@ -41,19 +41,20 @@ func (w *workRun) filesInBatch(dirs *job.Dirs, lease *client.Lease) jobFiles {
 // the rest do not wait for it again: they get a context that has ended, with that failure as its cause.
 func moveEach(ctx context.Context, items []*client.ItemResult, move func(context.Context, *client.ItemResult) error) {
 	const itemsAtOnce = 4
-	outage, begin := context.WithCancelCause(ctx)
-	defer begin(nil)
+	outage, declareOutage := context.WithCancelCause(ctx)
+	defer declareOutage(nil)
 	_ = concurrent.Each(len(items), itemsAtOnce, func(i int) error {
-		item, moving := items[i], ctx
+		item := items[i]
+		itemCtx := ctx // not outage, because an outage must not abort the transfers that are under way
 		if outage.Err() != nil {
-			moving = outage
+			itemCtx = outage
 		}
-		item.Err = move(moving, item)
+		item.Err = move(itemCtx, item)
 		if cause := item.Err; errcode.HoldsUpFiles(transfer.RefusalIn(cause)) {
 			if own, is := errors.AsType[*kept.Error](cause); is {
 				cause = own.Cause
 			}
-			begin(cause)
+			declareOutage(cause)
 		}
 		return nil
 	})
@@ -98,6 +99,7 @@ func errNoTimeLeft() error {
 	return client.RetryAfter(0, errors.New("the files of another item took the time of the batch"))
 }
 
+// completeNow completes an item without waiting for the rest of its batch, unless the item has failed. It returns the item's error.
 func (w *workRun) completeNow(item *client.ItemResult) error {
 	if item.Err == nil {
 		_, _ = item.Lease.CompleteAfter(w.aborted, nil, item.Done, nil) // after a refusal, WorkBatch tries again and deals with it
@@ -135,7 +137,9 @@ func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []clie
 			f.noDirs = cmp.Or(f.noDirs, fmt.Errorf("%w: %w", job.ErrNoDirs, err))
 		}
 		err := f.fetch(ctx)
-		failed.CompareAndSwap(false, err != nil)
+		if err != nil {
+			failed.Store(true)
+		}
 		return err
 	})
 	if late() {
@@ -148,21 +152,22 @@ func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []clie
 // storeBatch uploads the outputs. If there are any, it completes each item as soon as it can, or a slow upload would
 // hold up the others and could take them past the time limit.
 func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
-	has, unfit := job.HasOutputs(dirs.Out())
-	if has {
-		unfit = checkStrays(dirs.Out(), results)
-	} else if unfit == nil {
+	hasOutputs, dirErr := job.HasOutputs(dirs.Out())
+	if !hasOutputs && dirErr == nil {
 		return
+	}
+	if hasOutputs {
+		dirErr = checkStrays(dirs.Out(), results)
 	}
 	// The items fail with this error below. It is also printed, because an item that the command has completed itself can no longer
 	// fail.
-	if unfit != nil {
-		w.filesOf(dirs, results[0].Lease).warn("%v", unfit)
+	if dirErr != nil {
+		w.filesOf(dirs, results[0].Lease).warn("%v", dirErr)
 	}
 	var plain, withFiles []*client.ItemResult
 	for i := range results {
-		if item := &results[i]; unfit != nil {
-			item.Err = cmp.Or(item.Err, unfit)
+		if item := &results[i]; dirErr != nil {
+			item.Err = cmp.Or(item.Err, dirErr)
 		} else if has, err := job.HasOutputs(w.filesInBatch(dirs, item.Lease).out); has || err != nil {
 			withFiles = append(withFiles, item)
 		} else if item.Err == nil {
@@ -175,8 +180,9 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 	const completionsAtOnce = 32
 	_ = concurrent.Each(len(plain), completionsAtOnce, func(i int) error { return w.completeNow(plain[i]) })
 	moveEach(w.aborted, withFiles, func(ctx context.Context, item *client.ItemResult) error {
-		// The last argument says that the item's error is the command's own fault, which is not assumed once ctx has ended.
-		item.Done, item.Err = w.filesInBatch(dirs, item.Lease).store(ctx, item.Done, item.Err, item.Err != nil && ctx.Err() == nil)
+		files := w.filesInBatch(dirs, item.Lease)
+		isCommandsFault := item.Err != nil && ctx.Err() == nil // once ctx has ended, the error may have another cause
+		item.Done, item.Err = files.store(ctx, item.Done, item.Err, isCommandsFault)
 		return w.completeNow(item)
 	})
 }

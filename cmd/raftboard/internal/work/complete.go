@@ -22,7 +22,8 @@ import (
 // complete completes an item, and attaches the files at the given paths to its result. If a job completes its own item,
 // complete also attaches the files in $RAFTBOARD_OUT, because the job's worker can no longer do that afterwards.
 func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string) (err error) {
-	cmd, write := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}, transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
+	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
+	write := transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
 		// An earlier call in this job may have left its completion to the worker (see leaveToWorker). This call replaces
@@ -43,7 +44,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
 	}
-	write.Lease = (&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation})
+	write.Lease = &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
 	if inJob {
 		if write.Patience, err = a.patienceFor(ctx, op.Key); err != nil {
 			return a.leaveToWorker(op, paths, err)
@@ -53,7 +54,8 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	if err == nil {
 		return a.sendCompletion(ctx, op, inJob)
 	}
-	refused, err := transfer.RefusalIn(err), cli.Refused(err)
+	refused := transfer.RefusalIn(err)
+	err = cli.Refused(err)
 	if inJob && isStorageProblem(refused, err) {
 		return a.leaveToWorker(op, paths, err)
 	}
@@ -87,14 +89,8 @@ func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bo
 // leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files at the paths
 // into $RAFTBOARD_OUT. Even if all that succeeds, it returns cause as an error, because the item is not done yet.
 func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) error {
-	var copies []string
 	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)
-	others, err := transfer.Find(paths)
-	for i := 0; i < len(others) && err == nil; i++ {
-		if to := filepath.Join(out, others[i].Name); cli.FromRoot(others[i].Path) != to {
-			copies, err = append(copies, others[i].Name), copyFile(others[i], to)
-		}
-	}
+	copies, err := copyIntoOutputs(out, paths)
 	if err == nil {
 		err = job.LeaveCompletion(out, op, copies...)
 	}
@@ -102,6 +98,26 @@ func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) e
 		a.console.WarnOfLoss("the worker takes over the result of %s and its files when this job ends", op.Key)
 	}
 	return errors.Join(cause, err)
+}
+
+// copyIntoOutputs copies the files at the paths into the directory out, except those that are there already. It returns the names
+// of the copies.
+func copyIntoOutputs(out string, paths []string) (copies []string, _ error) {
+	files, err := transfer.Find(paths)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		to := filepath.Join(out, f.Name)
+		if cli.FromRoot(f.Path) == to {
+			continue
+		}
+		if err := copyFile(f, to); err != nil {
+			return nil, err
+		}
+		copies = append(copies, f.Name)
+	}
+	return copies, nil
 }
 
 func copyFile(f transfer.File, to string) error {
@@ -137,10 +153,13 @@ func (a *app) patienceFor(ctx context.Context, key string) (time.Duration, error
 		return 0, err
 	}
 	got, read, err := b.Get(ctx, key, client.ReadOptions{})
+	if err != nil {
+		return 0, cli.Refused(err)
+	}
 	ranMs := read.TMs - got.GetLease().GetAcquiredTMs()
 	waitMs := max(ranMs, 10_000)
 	if limitMs := got.GetLease().GetTimeLimitMs(); limitMs > 0 {
 		waitMs = max(1, min(waitMs, (limitMs-ranMs)/2))
 	}
-	return time.Duration(waitMs) * time.Millisecond, cli.Refused(err)
+	return time.Duration(waitMs) * time.Millisecond, nil
 }

@@ -40,8 +40,8 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 				return err
 			}
 			if news.totals, news.amounts, err = parseCountFlags(count, add); err != nil {
-				// The job's cost goes uncounted, and would on every try. So if the job now fails, it must get no extra
-				// tries.
+				// With these flags, the job's cost would go uncounted on every try. Note that for the worker, so that
+				// the job gets no extra tries if it now fails.
 				countFileOf(news.held()).NoteRefusal()
 				return err
 			}
@@ -71,7 +71,8 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 	a.warnOfTotals(held, news.totals)
 	// The job shares a file of counts with its worker, which delivers whatever the board lacks. Write the totals there
 	// first, because the job may be stopped while this call waits for the board.
-	noted := len(news.totals) > 0 && file.NoteTotals(news.totals, false) == nil
+	const notYetStored, storedOnBoard = false, true
+	noted := len(news.totals) > 0 && file.NoteTotals(news.totals, notYetStored) == nil
 	if err := a.add(ctx, held, news.amounts); err != nil {
 		return err
 	}
@@ -95,7 +96,7 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 		a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
 	case noted && err == nil:
 		// Mark the totals as stored. If that fails, the worker sends them again, which does no harm.
-		_ = file.NoteTotals(news.totals, true)
+		_ = file.NoteTotals(news.totals, storedOnBoard)
 	}
 	return ctx.Err()
 }

@@ -39,8 +39,8 @@ type stepWait struct {
 	opts  client.WaitOptions
 
 	name     string
-	held     lease.Handle
-	openGate func() // lets the job's steps and posts start again; it is called only if the job may go on
+	held     lease.Handle // the job's lease
+	openGate func()       // lets the job's steps and posts start again; it is called only if the job may go on
 }
 
 func (w *stepWait) declare(c *cobra.Command) {
@@ -71,7 +71,9 @@ func (w *stepWait) run(ctx context.Context, c *cobra.Command, args []string) err
 	if err := w.dialForJob(); err != nil {
 		return &waitError{error: err, verdict: job.Fail}
 	}
-	loop, err := w.held.Attach(w.remote.Conn, w.g.Board), mistake
+	loop := w.held.Attach(w.remote.Conn, w.g.Board)
+	// A mistake in the flags counts as a failed wait. It is handled only now, because failOnBoard needs the connection.
+	err := mistake
 	if err == nil {
 		err = w.wait(w.explainingDelays(ctx, w.name), loop, args[1:])
 	}
@@ -105,6 +107,7 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 		return exitcode.Usagef(`put a variable in quotes, as in --wait-for "$keys"`, "--wait-for is followed by another flag instead of its keys")
 	case hasTimeout: // a typed --timeout limits the wait, so each call to the board keeps its usual timeout
 		w.opts.Timeout = cmp.Or(w.g.Timeout, -1) // --timeout 0 becomes -1, because 0 would mean no limit in the options
+		// Reset the global flag to the value that it would have if it had not been typed.
 		flag := c.Flag("timeout")
 		return flag.Value.Set(cmp.Or(cli.Getenv(cli.VariableOf(flag)), flag.DefValue))
 	}
