@@ -90,11 +90,11 @@ func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 	if err != nil || source == unstored || !call.Shared() {
 		return result, err
 	}
-	// Another call with the same name began at the last moment, so the stored result must not be used. If this call has just stored
-	// it, it is removed again, because it may have arrived after the other call had cleared the name.
+	// Another call with the same name began at the last moment, so a result from the board must not be used.
 	if source == storedBefore {
 		return s.compute(ctx, fn)
 	}
+	// This call has just stored its result, perhaps after the other call had cleared the name. So it removes the result again.
 	return result, s.forget(ctx)
 }
 
@@ -167,7 +167,7 @@ func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.U
 	if use == steps.First || use == steps.Retry {
 		s.Note(steps.Skipped(s.name))
 		if s.lease != nil {
-			s.lease.stepsInPlay.Add(1)
+			s.lease.stepsInPlay.Add(1) // a skipped step stays in this count, unlike one that runs
 		}
 	} else if err := s.repeat(ctx, use); err != nil {
 		return nil, err
@@ -246,9 +246,10 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 
 // insist repeats a call until ctx ends, as long as it fails for a temporary reason, such as an outage or a full board.
 func (s jobStep) insist(ctx context.Context, call func() error) error {
-	for n, w := 0, s.loop.worker; ; n++ {
+	w := s.loop.worker
+	for n := 0; ; n++ {
 		err := call()
-		if _, over := overBy(err); over {
+		if _, leaseIsOver := overBy(err); leaseIsOver {
 			if s.lease != nil {
 				_, _ = s.lease.written(answer{result: resultOf(err)}) // ends the job's context
 			}
@@ -256,7 +257,7 @@ func (s jobStep) insist(ctx context.Context, call func() error) error {
 		}
 		// A full board is worth waiting for, except in a worker that has UntilEmpty or is stopping.
 		waitsForRoom := w == nil || !w.opts.UntilEmpty && w.claiming.Err() == nil
-		if mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && waitsForRoom; !mayPass {
+		if isTemporary := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && waitsForRoom; !isTemporary {
 			return err
 		}
 		if w != nil {

@@ -39,7 +39,7 @@ func (b *Board) Purge(ctx context.Context, pattern string, opts PurgeOptions) (P
 			Message: "one purge removes either parked or cancelled items", Hint: "call Purge once for each"}}
 	}
 	if opts.Parked || opts.Cancelled {
-		state = boardpb.LeaseState_LEASE_STATE_PARKED
+		state = boardpb.LeaseState_LEASE_STATE_PARKED // the board stores a cancelled item in this state too
 	}
 	var total Purged
 	err := b.withLoop(ctx, "purge", func(ctx context.Context, loop *Loop) error {

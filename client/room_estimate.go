@@ -82,8 +82,8 @@ func itemBytes(item *boardpb.Item) uint64 {
 // count sums up the new items of a list.
 func (f *Fit) count(room *wirepb.Room, list *backlog, isNew []bool) {
 	f.Items, f.Bytes, f.Memory = 0, 0, 0
-	// A large value counts against the disk budget, but also needs room in memory while it is posted. That matters at the end of the
-	// list, so last is what the last new item has on disk.
+	// A large value counts against the disk budget, but also needs memory while it is posted. Memory is tightest when the last
+	// item is posted, so that item counts in full. last is the part of it that goes to disk.
 	var last uint64
 	for _, i := range list.order {
 		if !isNew[i] {
@@ -126,7 +126,7 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list 
 		BoardLimit: cmp.Or(board.GetHead().GetSettings().GetMaxBoardBytes(), boardpb.DefaultBoardBytes)}
 	room := cmp.Or(board.GetRoom(), &wirepb.Room{})
 	fit.MemoryLeft, fit.DiskLeft = room.BudgetBytes, room.DiskBytes
-	if room.DiskBytes != nil {
+	if room.DiskBytes != nil { // with a disk budget, BudgetBytes is only an estimate for older clients
 		fit.MemoryLeft = &room.MemoryBytes
 	}
 	isNew := make([]bool, len(list.order))
@@ -136,7 +136,8 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list 
 	fit.count(room, list, isNew)
 	// If the list is far from every limit, this rough count is enough, and the board's keys need not be listed.
 	nearBudget := exceeds(2*fit.Memory, fit.MemoryLeft) || exceeds(2*fit.Bytes, fit.DiskLeft)
-	if fit.BoardBytes+3*fit.Bytes <= fit.BoardLimit/2 && !nearBudget {
+	nearBoardLimit := fit.BoardBytes+3*fit.Bytes > fit.BoardLimit/2
+	if !nearBoardLimit && !nearBudget {
 		return fit, nil
 	}
 	// Count again, more exactly. Items that exist need no room, and a full board drops old versions. Only the current versions are

@@ -29,7 +29,7 @@ type Survivor struct {
 	dir    *Dir
 	fsm    *fsm.FSM
 	values *valuefile.Store // of fsm; nil in a directory in memory
-	fatal  error            // why fsm is not the survivor's state
+	fatal  error            // the fatal error that fsm has reported; its state is then unusable
 }
 
 const otherSurvivorHint = "try another node's data directory, or restore a backup into a new cluster (docs/backup.md)"
@@ -42,10 +42,9 @@ func OpenSurvivor(path string) (*Survivor, error) {
 	}
 	s := &Survivor{dir: d, Identity: d.Identity()}
 	if err := s.read(); err != nil {
-		// Most errors advise rejoining with an empty directory. That needs a healthy cluster, so the hint is replaced here. The
-		// errors of the first case keep theirs, because it does not depend on a cluster.
+		// The hints of most errors advise rejoining with an empty directory. That needs a healthy cluster, so they are replaced.
 		switch dirErr, is := errors.AsType[*DirError](err); {
-		case !is, errors.Is(err, fsm.ErrNewer), errors.Is(err, os.ErrPermission):
+		case !is, errors.Is(err, fsm.ErrNewer), errors.Is(err, os.ErrPermission): // no hint, or one that needs no cluster
 		case values.IsFailure(err):
 			dirErr.Hint = "the data is unchanged; make room for one copy of the boards, or copy the directory to another volume, and try again"
 		default:
@@ -113,7 +112,8 @@ func (s *Survivor) read() (err error) {
 	}
 	defer func() {
 		err = errors.Join(err, stores.close())
-		_ = os.Remove(filepath.Join(s.dir.path, raftDirName, valuesFileName)) // root may just have made it; a node makes its own
+		// OpenStores may just have created this file as root. A node creates its own when it starts.
+		_ = os.Remove(filepath.Join(s.dir.path, raftDirName, valuesFileName))
 	}()
 	if stores.Values != nil {
 		// Trimming the stopped node's file of large values makes room for the survivor's own. A lack of room is reported below.
@@ -123,13 +123,15 @@ func (s *Survivor) read() (err error) {
 	if err := s.beginState(); err != nil {
 		return storeError(s.dir.path, err)
 	}
-	snap, unreadable, err := checkSnapshots(stores, func(id string) error {
+	restore := func(id string) error {
 		_, content, err := stores.Snapshots.Open(id)
 		if err != nil {
 			return err
 		}
 		return s.fsm.Restore(content)
-	}, s.Identity.NodeID, func(string, ...any) {})
+	}
+	ignoreWarning := func(string, ...any) {}
+	snap, unreadable, err := checkSnapshots(stores, restore, s.Identity.NodeID, ignoreWarning)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,8 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	if isCrash {
 		l = withCrash(x, l)
 	}
-	// An unconfirmed lease was granted to a waiting claim whose caller has not answered since, so no job has run.
+	// A job has run if the worker reports a failure, or has confirmed the lease. A lease is unconfirmed if it was granted to a
+	// waiting claim whose caller has not answered since.
 	wasTried := cause == boardpb.EndedBy_ENDED_BY_FAILED || !isUnconfirmed(l)
 	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && wasTried
 	if retriesForATime && !park {

@@ -23,18 +23,17 @@ const endOfLine = math.MaxUint64
 func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found []*boardpb.PathLock) {
 	loop, seen := x.Command().Loop, map[string]bool{}
 	eachOverlapping(x, keys, func(l *boardpb.Lease) bool {
-		// Tests plant these bugs to show that their checks find them. M52 ignores a lock on a directory above the keys. M53
-		// lets a request that has waited ignore all locks but those on the same path.
-		if planted.Bug("M52") && !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(state.LocksCovering(l.Key), key) }) ||
-			planted.Bug("M53") && place != endOfLine && !slices.Contains(keys, l.Key) {
+		if ignoredByPlantedBug(l, keys, place) {
 			return true
 		}
 		if l.Loop != loop && !seen[l.Key] {
-			seen[l.Key], found = true, append(found, describeLock(x, l))
+			found = append(found, describeLock(x, l))
+			seen[l.Key] = true
 		}
 		return len(found) < limit
 	})
 	if len(found) > 0 || !x.AnyLockAwaited() || holdsPathLock(x) {
+		// nameWholeLine has nothing to do with the line of waiting requests. It only rewrites some paths for old workers.
 		return nameWholeLine(x, keys, found)
 	}
 	for _, key := range keys {
@@ -49,6 +48,15 @@ func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found 
 		}
 	}
 	return nameWholeLine(x, keys, found)
+}
+
+// ignoredByPlantedBug is for the bugs that tests plant to show that their checks find them. M52 ignores a lock on a directory
+// above the keys. M53 lets a request that has waited ignore all locks but those on the same path.
+func ignoredByPlantedBug(l *boardpb.Lease, keys []string, place uint64) bool {
+	if planted.Bug("M52") && !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(state.LocksCovering(l.Key), key) }) {
+		return true
+	}
+	return planted.Bug("M53") && place != endOfLine && !slices.Contains(keys, l.Key)
 }
 
 // eachOverlapping passes the locks on, above and below some keys to a function, until that returns false.
@@ -87,7 +95,8 @@ func wouldDeadlock(x *state.Txn, o *boardpb.LockPaths) (found bool) {
 		eachOverlapping(x, state.LockKeys(waiter.Lock.GetPaths()), func(l *boardpb.Lease) bool {
 			found = l.Loop == me && waiter.Loop != me
 			if !reached[l.Loop] {
-				reached[l.Loop], todo = true, append(todo, x.WaitsOf(l.Loop)...)
+				todo = append(todo, x.WaitsOf(l.Loop)...)
+				reached[l.Loop] = true
 			}
 			steps++
 			return !found && steps < state.DeadlockScan

@@ -11,7 +11,9 @@ func LeaveClosedUnchanged(x *state.Txn) {
 	if x.ClosedRev() == 0 || !x.AtLevel(state.Level2) {
 		return
 	}
-	if c := x.Command(); !closes(c) && (!looks(c) || c.Loop == "") {
+	c := x.Command()
+	keepsChanges := closes(c) || looks(c) && c.Loop != ""
+	if !keepsChanges {
 		x.Discard()
 	}
 }

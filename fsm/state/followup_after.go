@@ -35,8 +35,8 @@ func (x *Txn) newGroup(p Pattern) *afterGroup {
 // back with the groups that the item counts in, and return how much work it has done. countFrom returns the key to go on with,
 // or "" at the end.
 func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*afterGroup)) int) (next string) {
-	var at *Record[storedLease]
-	// An item is decoded into l only when its first group needs it.
+	var at *Record[storedLease] // the item that the walk has reached
+	// That item is decoded into l only when its first group needs it. Until then, unread is true.
 	l, unread := new(boardpb.Lease), false
 	count := func(g *afterGroup) {
 		if unread {
@@ -58,7 +58,8 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 		}
 		at, unread = r, true
 		x.s.meter.spend(1)
-		x.s.budget.Spend(budget.Key * (1 + match(key, count)))
+		work := match(key, count)
+		x.s.budget.Spend(budget.Key * (1 + work))
 		return true
 	})
 	return next
@@ -88,7 +89,8 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 	for _, f := range together {
 		p, _ := ParsePattern(f.Key)
 		g := groups.get(p)
-		g.countedBelow, g.partial = next, g.partial && next != ""
+		g.countedBelow = next
+		g.partial = g.partial && next != ""
 		x.resumeAt(f, next)
 		if next == "" {
 			x.postponeFollowers(f.Key, false)
@@ -118,6 +120,7 @@ func (x *Txn) postponeFollowers(entry string, matched bool) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Matched: matched || old.GetMatched(), Recheck: old.GetRecheck()})
 }
 
+// advanceFollowers updates as many followers of the entry f.Key as this commit can afford.
 func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	taken := 0
 	if x.AtLevel(Level5) { // an earlier follow-up in this commit may have restarted this one
@@ -130,15 +133,16 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 		taken++
 		l := x.Lease(key)
 		x.s.budget.Spend(changePrice(l))
-		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger post into the pattern.
 		x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched))
+		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger post into the pattern.
 		if f.Recheck {
 			x.seekFeeder(key)
 		}
 		return true
 	})
 	// If Recheck was turned on during the walk above, the follow-up has been restarted, and must stay at its start.
-	if f.Recheck || !x.followUp(followersLeft, f.Key).GetRecheck() {
+	restarted := !f.Recheck && x.followUp(followersLeft, f.Key).GetRecheck()
+	if !restarted {
 		x.resumeAt(f, next)
 	}
 }

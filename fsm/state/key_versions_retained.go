@@ -77,8 +77,8 @@ func splitRef(ref string) (key string, version uint64) {
 // isNamed tells whether an item names a version of k. Only two items can: the one under the same key, and the
 // one that the version was written for. No version from before the key's last delete is named.
 func isNamed(k *Key, key string, version uint64, writtenFor func() string, lease func(key string) *boardpb.Lease) bool {
-	// The test is < and not <=, because a restored input (see RestoreInput) may have the same number as a dropped tombstone. A
-	// node that has loaded a snapshot does not know of that tombstone, and all nodes must give the same answer.
+	// The test is < and not <=, because a restored input (see RestoreInput) may have the number of a tombstone that the history
+	// has dropped. A node that has loaded a snapshot does not know of that tombstone, so it keeps the input. All nodes must agree.
 	if k == nil || version < k.deleted() {
 		return false
 	}
@@ -119,13 +119,14 @@ func (x *Txn) IsNamed(e *boardpb.Entry) bool {
 	return x.AtLevel(Level3) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
 }
 
-// dropOldest takes the oldest version out of a key's history, and spares it if an item names it.
+// dropOldest takes the oldest version out of a key's history, and spares it if it is named or pinned.
 func (x *Txn) dropOldest(key string, k *Key) {
 	oldest := k.versions[0]
 	if x.AtLevel(Level3) {
 		x.recordPostedVersion(key, k)
 	}
-	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease) || x.isPinned(k, key, oldest.Version) {
+	named := x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease)
+	if named || x.isPinned(k, key, oldest.Version) {
 		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, false)
 	} else {
 		x.head.removeVersion(oldest)
@@ -133,7 +134,8 @@ func (x *Txn) dropOldest(key string, k *Key) {
 	k.dropOldest()
 }
 
-// recordPostedVersion writes down the input of an item from feature level 1, while its history still shows it.
+// recordPostedVersion stores in an item which version is its input, while the key's history still shows that. Only an item that
+// was posted at feature level 1 lacks this number.
 func (x *Txn) recordPostedVersion(key string, k *Key) {
 	if l := x.Lease(key); l.GetPosted() && l.PostedVersion == 0 && k.Live() {
 		next := CloneLease(l)
@@ -178,7 +180,7 @@ func (x *Txn) releaseSpared() {
 	}
 	x.eachLoosenedPin(release)
 	for _, ch := range entryTable.staged(x).list {
-		if ch.drop || ch.v.deleted() > x.Before(ch.key).NewestVersion() {
+		if wasDeleted := ch.drop || ch.v.deleted() > x.Before(ch.key).NewestVersion(); wasDeleted {
 			x.eachSpared(ch.key, func(p *packed) bool { release(ch.key, p.Version); return true })
 		}
 	}
@@ -205,6 +207,7 @@ func (x *Txn) commitSpared(at uint64) {
 	}
 }
 
+// followSpared updates those indexes for one spared version. kept is false if the version has been dropped.
 func (b *board) followSpared(e *boardpb.Entry, kept bool) {
 	b.cite(e, kept)
 	if markTable.on(b).len() > 0 {
@@ -295,11 +298,16 @@ func (b *Board) needNamed(l *boardpb.Lease) {
 	if now == nil || now.Rev <= b.Rev() {
 		return
 	}
-	// Three versions may be lost, if the item no longer names them: its input, its result, and the replaced input that its result
-	// was made from.
-	if input := PostedVersion(l, b.Key(l.Key)); input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input) ||
-		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) ||
-		isDone(l) && leaseinfo.ReplacedInput(l) != leaseinfo.ReplacedInput(now) && lost(splitRef(leaseinfo.ReplacedInput(l))) {
+	// A version can be lost only if the item no longer names it.
+	lostInput := func() bool {
+		input := PostedVersion(l, b.Key(l.Key))
+		return input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input)
+	}
+	lostResult := func() bool { return l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) }
+	lostReplacedInput := func() bool { // the earlier input that the result was made from
+		return isDone(l) && leaseinfo.ReplacedInput(l) != leaseinfo.ReplacedInput(now) && lost(splitRef(leaseinfo.ReplacedInput(l)))
+	}
+	if lostInput() || lostResult() || lostReplacedInput() {
 		b.past.miss(now.Rev)
 	}
 }

@@ -36,6 +36,7 @@ func postsIntoAny(prefix string, patterns []Pattern) bool {
 // feederPatterns lists the patterns whose items feed the patterns in fed, directly or indirectly. It overwrites the slice
 // triggers.
 func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
+	// all grows during the loop, so that the feeders of feeders are found too. A trigger leaves the list once it has matched.
 	all := slices.Clone(fed)
 	for i := 0; i < len(all); i++ {
 		triggers = slices.DeleteFunc(triggers, func(t *boardpb.Trigger) bool {
@@ -105,15 +106,16 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	}
 	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
 	waits := func(l *boardpb.Lease) bool { return l.Status() == blocked || isHeld(l) }
-	// The search of all keys is put off while a follower is blocked or held. It is due now, unless one has already found no
-	// feeder.
+	// The full search for a feeder is put off while a follower is blocked or held. It is due when that ends, unless an earlier
+	// search has found that there is no feeder.
 	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
 	mustSeek := edited || searchIsDue || cameBack(old, l)
 	if len(activeAfter(l)) > 0 && mustSeek && x.IsFed(l) {
 		x.seekFeeder(l.Key)
 	}
 	// The rest is about other followers: this change may let a stuck feeder run, or may stop one that could run.
-	hasEnded, lostHolder := old.Pending() && !l.Pending(), isHeld(old) && !isHeld(l)
+	hasEnded := old.Pending() && !l.Pending()
+	lostHolder := isHeld(old) && !isHeld(l)
 	stopped := hasEnded || lostHolder
 	existed := x.b.packedLease(l.Key) != nil
 	waitsDifferently := existed && (edited || old.GetUnmatched() != l.Unmatched)
@@ -177,7 +179,8 @@ func (x *Txn) RecheckFeeders(prefixes ...string) {
 	}
 	// Only the first call in a Txn also covers the triggers that were there before.
 	if !x.rechecked {
-		x.rechecked, prefixes = true, append(prefixes, x.awaitedPrefixes()...)
+		prefixes = append(prefixes, x.awaitedPrefixes()...)
+		x.rechecked = true
 	}
 	for _, prefix := range prefixes {
 		recheck := func(entry string) {

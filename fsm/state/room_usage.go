@@ -35,7 +35,8 @@ func (b *Board) RoomUses() []*RoomUse {
 	}
 	var e boardpb.Entry
 	entryTable.in(b.published).ascend("", b.at, func(key string, k *Key) bool {
-		space, ofKey := b.schema.Find(key), map[*RoomUse]uint64{}
+		space := b.schema.Find(key)
+		ofKey := map[*RoomUse]uint64{}                       // the bytes that this key adds to each use
 		namespace, mode := "", boardpb.Mode_MODE_UNSPECIFIED // the history of a deleted key may outlive its namespace
 		if space != nil {
 			namespace, mode = space.Pattern.String(), space.Mode
@@ -44,7 +45,8 @@ func (b *Board) RoomUses() []*RoomUse {
 		for _, version := range k.versions {
 			if length := version.readHeader(&e); !e.Deleted {
 				bytes := EntryBytes(&e) + uint64(length) + lists
-				ofKey[count(e.Author, namespace, bytes)] += bytes
+				use := count(e.Author, namespace, bytes)
+				ofKey[use] += bytes
 				lists = 0
 			}
 		}
@@ -60,9 +62,10 @@ func (b *Board) RoomUses() []*RoomUse {
 		count(messageEntry(p.Message).Author, TranscriptUse, MessageBytes(p))
 		return true
 	})
-	ofItem := map[[2]string]uint64{}
+	ofItem := map[[2]string]uint64{} // the bytes of saved steps, by author and item
 	countStep := func(author, key string, bytes uint64) bool {
-		use, at := count(author, boardpb.StepsUse, bytes), [2]string{author, key}
+		use := count(author, boardpb.StepsUse, bytes)
+		at := [2]string{author, key}
 		ofItem[at] += bytes
 		if ofItem[at] > use.LargestKeyBytes {
 			use.LargestKey, use.LargestKeyBytes = key, ofItem[at]

@@ -42,7 +42,8 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 	if w.UntilTMs == 0 && o.TimeoutMs != nil {
 		w.UntilTMs = max(1, x.T()+*o.TimeoutMs)
 	}
-	w.State, w.Round = waitGathering, w.Round+1
+	w.State = waitGathering // the board has yet to find the items of the wait
+	w.Round++
 	w.Pending, w.Done, w.Failed, w.Doubtful = 0, 0, 0, 0
 	w.Patterns, w.OfChildren, w.Circle = nil, 0, nil
 	var keys []string
@@ -52,7 +53,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 			continue
 		}
 		if x.hasChildMatching(l.Key, item) {
-			w.OfChildren |= 1 << len(w.Patterns)
+			w.OfChildren |= 1 << len(w.Patterns) // one bit for each pattern
 		}
 		w.Patterns = append(w.Patterns, item)
 	}
@@ -98,7 +99,8 @@ func (x *Txn) ensureJobRecord(l *boardpb.Lease) {
 func (x *Txn) settleWait(w *boardpb.JobWait) {
 	timeIsUp := w.UntilTMs > 0 && w.UntilTMs <= x.T()
 	allEnded := w.Pending == 0 && !w.Sleep
-	hasAnswer := timeIsUp || allEnded || len(w.Circle) > 0
+	waitsInCircle := len(w.Circle) > 0
+	hasAnswer := timeIsUp || allEnded || waitsInCircle
 	if w.State != waitWaiting || !hasAnswer {
 		x.putJobWait(w)
 		return
@@ -106,7 +108,7 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	l := x.Lease(w.Key)
 	w.State, w.OverRev = waitOver, x.Rev()
 	x.noteDoubtsOf(w)
-	// The item is still held, so its job simply goes on. No grant follows that would take the next rev, so the wait ends at the
+	// If the item is still held, its job simply goes on. No grant follows that would take the next rev, so the wait ends at the
 	// current one.
 	if isHeld(l) {
 		w.OverRev = x.Head()
@@ -194,6 +196,7 @@ func (x *Txn) dropsWaitsOf(key string, generation uint64) bool {
 func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	room := x.newAllowance()
 	isSpent := func(generation uint64) bool { return generation <= f.Made.GetGeneration() }
+	// First drop the records of awaited items, both staged and stored, and then the waits themselves.
 	for _, ch := range awaitedTable.staged(x).list {
 		if ch.v.GetKey() == f.Key && isSpent(ch.v.Generation) {
 			x.storeAwaited(ch.key, nil)
@@ -202,8 +205,11 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	var questions []string
 	awaitedTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.Awaited]) bool {
 		a := r.newest()
-		if a.Key != f.Key || !isSpent(a.Generation) {
-			return a.Key == f.Key
+		if a.Key != f.Key {
+			return false
+		}
+		if !isSpent(a.Generation) {
+			return true
 		}
 		if x.isOfOpenQuestion(a) && !x.settling {
 			// The record is of an unanswered question to a person. Cancelling that may change the job's own item, which the
@@ -245,9 +251,12 @@ func (x *Txn) newAllowance() *allowance {
 	return &allowance{x: x, free: cmp.Or(x.s.budget.StepItems, recordsAtOnce)}
 }
 
+// take tells whether the walk may handle one more record.
 func (a *allowance) take() bool {
 	a.free--
-	a.isUsedUp = a.isUsedUp || a.free < 0 && a.x.s.budget.Spent()
+	if !a.isUsedUp && a.free < 0 {
+		a.isUsedUp = a.x.s.budget.Spent()
+	}
 	return !a.isUsedUp
 }
 

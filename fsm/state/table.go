@@ -58,10 +58,13 @@ func (t *table[V, S]) create(s *State) any             { return &Table[V]{tableH
 func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
 func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
 
-// These three methods return the table's contents: on the committed records of a board, staged the changes of a Txn, and in the
-// records that a View shows.
-func (t *table[V, S]) on(b *board) *Table[V]    { return b.tables[t.position].(*Table[V]) }
+// on returns the table's committed records on a board.
+func (t *table[V, S]) on(b *board) *Table[V] { return b.tables[t.position].(*Table[V]) }
+
+// staged returns the changes that a Txn has staged for the table.
 func (t *table[V, S]) staged(x *Txn) *staged[S] { return x.staged[t.position].(*staged[S]) }
+
+// in returns the table's records that a View shows.
 func (t *table[V, S]) in(p *published) Index[V] {
 	index, _ := p.indexes[t.position].(Index[V]) // the implicit default board has none
 	return index

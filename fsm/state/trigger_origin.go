@@ -51,12 +51,12 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 // OriginOfCited is the deepest origin among the items that pass a test. It considers two kinds of item: those of which this Txn
 // has cited a version, and those that a trigger posted because of a record that this Txn has cited.
 func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
-	left := limits.MaxTriggers
+	left := limits.MaxTriggers // how many more versions the search may look at
 	// consider looks at the item of a version, and tells whether the search may go on. cause is "" for the first kind of item.
 	// For the second kind, it is the ref that must have caused the item.
 	consider := func(version, cause string) bool {
 		key, number := splitRef(strings.TrimPrefix(version, "kv:"))
-		// The cited key is no item, but it may hold work that was written under the claim of one.
+		// If the cited key is no item, it may still hold work that was written under the claim of one.
 		if cause == "" && x.Lease(key) == nil {
 			key = x.HeaderAt(key, number).GetForClaim().GetKey()
 		}
@@ -103,7 +103,8 @@ func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) 
 // may have raised it since. From feature level 5 on, the item records when it ended. Failing that, it must have had the same
 // generation and status just before rev as it has now.
 func (x *Txn) EndedBefore(key string, rev uint64) bool {
-	now, then := x.LeaseBefore(key), (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
+	now := x.LeaseBefore(key) // without the changes of this Txn
+	then := (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
 	if x.AtLevel(Level5) && lineage.StatusRev(now) < rev {
 		return true
 	}

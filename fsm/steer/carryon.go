@@ -16,6 +16,10 @@ import (
 // have changed, even if the caller is slow or has gone. The caller still sends a command for each step, as released
 // clients do, but those only fetch the counts that the board has stored (boardpb.Steered).
 //
+// In those counts, From is the key at which the board's next step begins, and Told is the key in the last answer to the caller.
+// Ended says that the board takes no more steps. A long list of keys comes in several commands, called parts, and the board
+// waits for the caller between them.
+//
 // Hooks may reject any step, so under hooks the board takes none by itself. It still grants nothing in between.
 
 // selectionOf is nil for a command that is not on items.
@@ -39,11 +43,11 @@ func commandID(x *state.Txn) string {
 	return board.Caller(x) + "!" + hex.EncodeToString(hash[:])
 }
 
-// countsFor returns the stored counts that the Txn's command is meant to fetch, or nil. They are the counts whose Told, the key
-// in the last answer to the caller, is the key at which the command begins.
+// countsFor returns the stored counts that the Txn's command is meant to fetch, or nil. The command must begin at their Told.
 func countsFor(x *state.Txn) *boardpb.Steered {
 	if from := selectionOf(x.Command()).GetFrom(); from != "" {
 		id := commandID(x)
+		// The longer id holds the counts of an earlier run of the same command (see begin).
 		for _, counts := range []*boardpb.Steered{x.Steered(id + from), x.Steered(id)} {
 			if counts.GetTold() == from {
 				return counts
@@ -68,8 +72,8 @@ func EndAwaited(x *state.Txn) {
 
 // begin takes the first step of a command, or answers a later one of its caller.
 func begin(x *state.Txn) *boardpb.Result {
-	// Unless this is the command's last step, PutSteering below stores the next one.
-	EndAwaited(x)
+	EndAwaited(x) // if more steps follow, PutSteering below stores the next one
+	// If the board has counts for this step, the caller only fetches them, and the board counts from zero again.
 	if counts := countsFor(x); counts != nil {
 		if counts.Ended {
 			x.DropSteered(counts.Id)
@@ -80,7 +84,7 @@ func begin(x *state.Txn) *boardpb.Result {
 	}
 	x.Steer()
 	r := takeStep(x)
-	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Key != "" {
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Key != "" { // items remain, from r.Key on
 		x.PutSteering(nextStep(x.Command(), r))
 		id := commandID(x)
 		// The same command may have run before, and the caller of that run may still come for its counts. Keep them under a
@@ -122,7 +126,9 @@ func CarryOn(x *state.Txn) {
 	r, id := stepOrNil(x), commandID(x)
 	counts := &boardpb.Steered{Id: id, Told: x.Steered(id).GetTold(), From: selectionOf(c).From, Tally: x.Steered(id).GetTally(), Ended: true}
 	if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-		counts.From, counts.Tally, counts.Ended = r.Key, sum(counts.Tally, r.Tally), r.Key == ""
+		counts.From = r.Key
+		counts.Tally = sum(counts.Tally, r.Tally)
+		counts.Ended = r.Key == ""
 	} else {
 		x.Discard()
 	}

@@ -70,9 +70,11 @@ func noRepeats(raw []byte) *boardpb.Result {
 				return badRequest(fmt.Sprintf("the member %q occurs twice (near byte %d)", s,
 					dec.InputOffset()), "")
 			}
-			stack[top].names[s], stack[top].name = true, false
+			stack[top].names[s] = true
+			stack[top].name = false
 			continue
 		}
+		// The token begins, ends or is a value. After a whole value, an enclosing object expects a name again.
 		switch token {
 		case json.Delim('{'):
 			stack = append(stack, level{names: map[string]bool{}, name: true})

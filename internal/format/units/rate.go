@@ -50,6 +50,7 @@ func FormatRate(count uint32, per time.Duration) string {
 	if count == 0 {
 		return "none"
 	}
+	// Find the largest unit that divides the period.
 	size, name := time.Millisecond, "ms"
 	for i, larger := range []time.Duration{time.Second, time.Minute, time.Hour, day} {
 		if per%larger == 0 {

@@ -28,7 +28,8 @@ func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 
 func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	l := x.Lease(o.Key)
-	p, unlisted := Find(l, o.Generation), ownUnlisted(x, o.Key, o.Generation)
+	p := Find(l, o.Generation)
+	unlisted := ownUnlisted(x, o.Key, o.Generation)
 	if unlisted != nil && len(o.Counts) > 0 {
 		return storeUnlisted(x, proto.CloneOf(unlisted), plainTotals(x, o))
 	}
@@ -46,6 +47,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 		log.StdoutIsResult = true
 	}
 	if log.StdoutIsResult {
+		// The result has the standard output already, so the log keeps only the standard error, which false selects.
 		log.Output = slices.Clone(logtail.Stream(log.Output, false))
 	}
 	if o.Progress != nil && *o.Progress != log.Progress {
@@ -79,6 +81,7 @@ func changedLog(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous) *boardpb.At
 	return log
 }
 
+// addOutput adds to the log the part of a report's output that it lacks, since reports may overlap.
 func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) {
 	var fresh []*boardpb.Output
 	for _, piece := range o.Output {
@@ -88,7 +91,8 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 		}
 		if logtail.End(piece) > *printed {
 			fresh = append(fresh, logtail.From(piece, *printed))
-			*printed, log.PrintedWallMs = logtail.End(piece), max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
+			*printed = logtail.End(piece)
+			log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 		}
 	}
 	if len(o.Output) == 0 && o.QuietMs > 0 && x.AtLevel(state.Level5) { // the job has only redrawn a progress bar
@@ -112,12 +116,13 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	if refusal != nil {
 		return refusal
 	}
-	// valuesOf adds an entry if this attempt has none, so a list that has grown shows that this is the attempt's first report.
-	others := len(item.Attempts)
-	values := valuesOf(item, o.Generation)
+	attemptsBefore := len(item.Attempts)
+	values := valuesOf(item, o.Generation) // adds an entry if this attempt has none
 	for _, c := range totals {
 		i := slices.Index(item.Names, c.Name)
-		isFirstReport := (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0
+		isNewName := i >= len(old.GetNames())
+		isNewAttempt := len(item.Attempts) > attemptsBefore
+		isFirstReport := (isNewName || isNewAttempt) && values[i] == 0
 		values[i] = x.Spend(o.Key, p, c, values[i], isFirstReport)
 	}
 	if x.AtLevel(state.Level6) {
@@ -149,7 +154,8 @@ func changedCounts(old *boardpb.ItemCounts, l *boardpb.Lease, fresh []*boardpb.C
 		return nil, tooManyNames(item.Key, len(item.Names), "use the names that it has: "+strings.Join(old.GetNames(), ", "))
 	}
 	for _, a := range old.GetAttempts() {
-		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
+		generation := Find(l, a.Generation).GetGeneration() // 0 if the attempt is unlisted
+		values := valuesOf(item, generation)
 		for i, n := range a.Values {
 			values[i] += n
 		}
@@ -165,7 +171,9 @@ func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Coun
 	if refusal := checkTotals(counts); refusal != nil {
 		return refusal
 	}
-	a, p := log.Unlisted, &boardpb.Previous{EndedBy: boardpb.EndedBy_ENDED_BY_FAILED, EndedWallMs: log.WallMs}
+	a := log.Unlisted
+	// p stands in for the attempt's record, which the item no longer has.
+	p := &boardpb.Previous{EndedBy: boardpb.EndedBy_ENDED_BY_FAILED, EndedWallMs: log.WallMs}
 	if a.Completed {
 		p.EndedBy = boardpb.EndedBy_ENDED_BY_COMPLETED
 	}
@@ -191,8 +199,10 @@ func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Coun
 	for _, c := range counts {
 		i := index(c.Name)
 		before := a.Counts[i].Value
-		a.Counts[i].Value = x.Spend(log.Key, p, c, before, i >= known && before == 0)
+		isFirstReport := i >= known && before == 0
+		a.Counts[i].Value = x.Spend(log.Key, p, c, before, isFirstReport)
 		if item != nil {
+			// Generation 0 holds the sums of all unlisted attempts.
 			sum := &valuesOf(item, 0)[slices.Index(item.Names, c.Name)]
 			*sum = max(0, *sum+(a.Counts[i].Value-before))
 		}

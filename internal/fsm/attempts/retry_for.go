@@ -39,14 +39,16 @@ func (c *chooser) chooseWithRetryFor() {
 	switch {
 	case c.Key != "":
 		if slot.HoldsBack(c.Key) {
-			c.Key, c.probes = c.likeliestToSucceed(slot, skips), append(c.probes, slot.Streak)
+			// The slot is slow, so this item is a probe: it shows whether the slot works again.
+			c.Key = c.likeliestToSucceed(slot, skips)
+			c.probes = append(c.probes, slot.Streak)
 		}
 	// This claim could not search the queues, which may hold an item that need not wait.
 	case paused && c.claim.Spaces == nil:
 		c.Why, c.PauseMs = boardpb.FieldLeftToOthers, askAtOnceMs
 	case paused && !leftToOthers:
 		c.Why, c.PauseMs = boardpb.FieldSlotPaused, pauseMs
-	case slotsOf(c.loop) > 0 && paused:
+	case slotsOf(c.loop) > 0 && paused: // slotsOf is 0 for a worker with a single slot
 		c.Why = boardpb.FieldLeftToOtherSlots
 	}
 }
@@ -68,13 +70,15 @@ func (c *chooser) leavesRetry(fleet *retryfor.Fleet, l *boardpb.Lease) bool {
 	return true
 }
 
-// likeliestToSucceed replaces the chosen item of a slow slot by one of the same group that has failed least often and is
-// least like the failed ones, and among equals the last in the queue. A block of bad items then costs no pauses.
+// likeliestToSucceed returns the item that a slow slot should run instead of the chosen one. Among the items of the same group,
+// it prefers the fewest failures, then the key that is least like the slot's failed ones, and then the last in the queue. A
+// block of bad items then costs no pauses.
 func (c *chooser) likeliestToSucceed(slot retryfor.Slot, skips func(key string) bool) string {
 	rank := func(key string) []int {
 		return []int{int(c.x.Lease(key).Retries.GetFailures()), likeness(key, slot.Streak.Keys)}
 	}
-	best, bestRank, group := c.Key, rank(c.Key), c.x.FairGroup(c.Key)
+	best, bestRank := c.Key, rank(c.Key)
+	group := c.x.FairGroup(c.Key)
 	if c.claim.Spaces == nil {
 		return best
 	}
@@ -119,7 +123,7 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 			h.Streak, h.PauseMs = slot.Streak, slot.PauseLeftMs()
 		}
 		h.FailingSlots = append(h.FailingSlots, number)
-		if slices.Contains(groups, "") {
+		if slices.Contains(groups, "") { // the slot is slow for all groups of items
 			slowForAll++
 		} else {
 			h.FailingGroups = append(h.FailingGroups, groups...)

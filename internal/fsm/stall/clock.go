@@ -26,7 +26,7 @@ type Items struct {
 	Ready, Held       int
 	Delayed           int // delayed by a worker; an item that was posted for later is not due
 	Retrying          int // those of the delayed ones that pause under retry_for_ms
-	Failed, Postponed int // those of the above whose last attempt ended in that way
+	Failed, Postponed int // those of Ready, Held and Delayed whose last attempt failed, or was released
 	Parked            int
 	Blocking          int // parked ones that other items need
 	Cancelled         int // cancelled ones that other items need; those others may be cancelled too
@@ -53,11 +53,13 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
 		c.Held += sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED && l.Retries != nil && l.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED:
-		c.Delayed, c.Retrying = c.Delayed+sign, c.Retrying+sign
+		c.Delayed += sign
+		c.Retrying += sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED && (l.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED):
 		c.Delayed += sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
-		c.Parked, c.Blocking = c.Parked+sign, c.Blocking+sign*int(min(l.Dependents, 1))
+		c.Parked += sign
+		c.Blocking += sign * int(min(l.Dependents, 1))
 		return
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		c.Cancelled += sign * int(min(l.Dependents, 1))
@@ -71,6 +73,7 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	default:
 		return
 	}
+	// Only the items that are due get here: the ready ones, the held ones, and those that a worker has delayed.
 	switch {
 	// An item without an ended attempt, or whose job has only waited for other items, is neither failed nor postponed.
 	case len(l.Previous) == 0, leaseinfo.Suspension(l.Previous[0]) != "":
@@ -101,9 +104,10 @@ type News struct {
 	FirstFailures            uint32
 }
 
-// Next returns the clock of a trigger after a commit. That is t.Stall itself if nothing needs storing.
+// Next returns the clock of a trigger after a commit. That is t.Stall itself if nothing needs storing, and nil if the clock stops.
 func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boardpb.Stall {
-	s, now := t.Stall, (nowMs+GrainMs-1)/GrainMs*GrainMs
+	s := t.Stall
+	now := (nowMs + GrainMs - 1) / GrainMs * GrainMs // rounded up
 	dueTMs := now + t.StalledForMs
 	// Without unfinished items, a running clock matters only for a notice that the run has ended by parking items.
 	mayReportParking := s != nil && !news.Completed && items.Parked != 0
@@ -112,7 +116,9 @@ func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boa
 		return nil
 	case news.Completed && !isJustRestarted(s, dueTMs):
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs, Tolerated: toleratedFailures}
-	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs: // a new run deserves its own notice
+	// The clock starts for the first work. It also starts again if work is due long after a run has ended, because that is a new
+	// run, which deserves its own notice.
+	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs:
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs}
 	}
 	// Each first failure uses up some of the tolerance. Once none is left, parking an item counts towards a stall.

@@ -43,7 +43,7 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 		return response
 	}
 	plain := withReport()
-	plain.Command = counts.BelowLevel6(plain.Command)
+	plain.Command = counts.BelowLevel6(plain.Command) // nil if the reports use nothing of level 6
 	if plain.Command != nil {
 		response = c.Conn.Apply(ctx, plain)
 	}

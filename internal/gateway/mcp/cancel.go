@@ -56,6 +56,7 @@ func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session)
 		id.request = m.Params.RequestID
 		o.cancel(id)
 	case isToolCall && toolset.Waits(m.Params.Name, m.Params.Arguments):
+		// The session has two contexts. A call that waits ends with s.endWaits, and any other call with s.endCalls.
 		var cancel context.CancelFunc
 		s.endWaits, cancel = context.WithCancel(s.endCalls)
 		return o.add(id, cancel)
@@ -80,7 +81,9 @@ func peekMessage(r *http.Request) (m clientMessage) {
 	body, _ := io.ReadAll(r.Body) // the gateway has it in memory
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	mentions := func(word string) bool { return bytes.Contains(body, []byte(word)) }
-	if !slices.ContainsFunc([]string{`wait"`, `bb_search"`, `about"`, `cancelled"`, `initialize"`}, mentions) || json.Unmarshal(body, &m) != nil {
+	// Each word is the end of a JSON string: the name of an argument, a tool or a method.
+	mayMatter := slices.ContainsFunc([]string{`wait"`, `bb_search"`, `about"`, `cancelled"`, `initialize"`}, mentions)
+	if !mayMatter || json.Unmarshal(body, &m) != nil {
 		return clientMessage{}
 	}
 	return m

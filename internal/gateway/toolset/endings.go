@@ -114,6 +114,7 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 	if page.next, err = parseCursor(in.Since, r.b.Incarnation(), now.Rev); err != nil {
 		return nil, err
 	}
+	// look reads the next page. The wait is over if that page has an ending, or if no item can end any more.
 	look := func(ctx context.Context) (over bool, err error) {
 		running, err := a.stillRunning(ctx, r.b, in, in.awaited())
 		if err != nil {
@@ -148,17 +149,22 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 }
 
 func (e endings) describe(summary string, in claimsInput) *client.Observation {
-	outcome, out, rows := "ok", lines{summary}, outcomeRows(e.items, nil)
+	outcome := "ok"
+	out := lines{summary}
+	rows := outcomeRows(e.items, nil)
 	switch {
 	case len(rows) > 0:
 		out.add("%s", modeltext.Fence(rows.String()))
 	case e.running && in.Wait > 0:
-		outcome, out[0] = "timeout", "timeout: nothing more has ended. "+summary
+		outcome = "timeout"
+		out[0] = "timeout: nothing more has ended. " + summary
 	default:
 		out.add("Nothing more has ended.")
 	}
+	// If only some items fit into the answer, the next call goes on after the last one that is shown.
 	if len(rows) < len(e.items) {
-		e.next, e.more = e.cursors[len(rows)-1], true
+		e.next = e.cursors[len(rows)-1]
+		e.more = true
 	}
 	step := "You have seen every ending, and no item can still end by itself. If you post or retry some"
 	if e.more {
@@ -180,7 +186,8 @@ func (r endingsReader) summary(ctx context.Context) (string, error) {
 
 // read returns the next page, which is empty only if nothing has ended after the cursor.
 func (r endingsReader) read(ctx context.Context, from endingsCursor) (page endings, err error) {
-	for page = (endings{next: from, more: true}); err == nil && page.more && len(page.items) < pageRows; {
+	page = endings{next: from, more: true}
+	for err == nil && page.more && len(page.items) < pageRows {
 		if page.next.listing {
 			err = r.addListed(ctx, &page)
 		} else {
@@ -199,7 +206,8 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 	endedLater := map[string]bool{} // the items that ended after the first call, which addLater will add
 	if len(items) > 0 && err == nil {
 		var events []*boardpb.Event
-		events, _, err = r.events(ctx, new(page.next), math.MaxInt)
+		cursor := page.next // a copy, because the page's own cursor must not move past these events
+		events, _, err = r.events(ctx, &cursor, math.MaxInt)
 		for _, e := range events {
 			endedLater[e.Key] = true
 		}
@@ -210,7 +218,8 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 			page.add(item, page.next)
 		}
 	}
-	page.next.listing, page.next.key = next != "", next
+	page.next.listing = next != ""
+	page.next.key = next
 	return err
 }
 

@@ -80,21 +80,21 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 	// Our checks run concurrently with those of PostAll, and CheckIndexes makes PostAll wait for ours before it
 	// writes. The reads for the warnings then run concurrently with the write.
 	var existing []string
-	checked := concurrent.Start(func() (err error) {
+	awaitChecks := concurrent.Start(func() (err error) {
 		existing, err = a.checkItems(ctx, items)
 		return err
 	})
 	var absent, paused lines
 	var warnings sync.WaitGroup
 	posted, err := a.board().PostAll(inprocess.Patient(ctx), items, client.PostAllOptions{Afresh: true, CheckIndexes: func([]int) error {
-		if checked() == nil {
+		if awaitChecks() == nil {
 			warnings.Go(func() { absent = a.warnOfAbsentAssignees(ctx, slices.Sorted(maps.Keys(assignees))) })
 			warnings.Go(func() { paused = a.warnOfPauses(ctx, items) })
 		}
-		return checked()
+		return awaitChecks()
 	}})
 	warnings.Wait()
-	if err := cmp.Or(checked(), err); err != nil {
+	if err := cmp.Or(awaitChecks(), err); err != nil {
 		return a.refusePost(ctx, err, len(items), posted)
 	}
 	out := lines{"posted " + counted(uint64(posted.New+posted.Restored), "item")}
@@ -169,7 +169,8 @@ func (a *Agent) tryItems(ctx context.Context, items []*boardpb.Item) error {
 	if len(items) <= itemsPerCommit && proto.Size(&boardpb.Enqueue{Items: items}) <= surelyOneCommit {
 		return nil
 	}
-	// Each key and each assignee is checked only once, with the first item that has it.
+	// Each key and each assignee is checked only once, with the first item that has it. The loop runs backwards, so that the
+	// first item's index is written last.
 	firstWithKey, firstWithName := map[string]int{}, map[string]int{}
 	for i, item := range slices.Backward(items) {
 		firstWithKey[item.Key], firstWithName[item.Assignee] = i, i
@@ -190,6 +191,7 @@ func (a *Agent) tryItems(ctx context.Context, items []*boardpb.Item) error {
 			}
 		}
 		if item.Assignee != "" && firstWithName[item.Assignee] == i {
+			// A dry run of an edit makes the board check the assignee's name.
 			_, err = b.Edit(ctx, client.Selection{Keys: []string{item.Key}, DryRun: true}, client.Changes{Assignee: &item.Assignee})
 		}
 		return err

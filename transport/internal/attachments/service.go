@@ -50,8 +50,8 @@ type Service struct {
 	lost      atomic.Uint64
 	losses    losses
 	history   history
-	sweeping  cachedTest
-	nextSweep time.Time // only sweeping uses it
+	sweeping  cachedTest // runs sweepOnce, and lets concurrent callers share one run
+	nextSweep time.Time  // the earliest time for the next run of sweepOnce, which alone uses this field
 }
 
 // New returns a service whose background work ends with ctx.
@@ -135,7 +135,7 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 	defer beating.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	turn := make(chan struct{}, 1)
+	turn := make(chan struct{}, 1) // a lock that lets one goroutine send at a time
 	sendInTurn := func(message func() *M) error {
 		turn <- struct{}{}
 		defer func() { <-turn }()
@@ -151,7 +151,8 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 			case <-s.Member.Draining:
 				cancel(refuse(s.Member.NotDraining()))
 			case <-time.After(heartbeatEvery):
-				if err := errors.Join(refuse(board.Holds(s.node().View().Cluster(), actor)), sendInTurn(heartbeat)); err != nil {
+				credentialErr := refuse(board.Holds(s.node().View().Cluster(), actor))
+				if err := errors.Join(credentialErr, sendInTurn(heartbeat)); err != nil {
 					cancel(err)
 				}
 			}
@@ -166,7 +167,7 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 		return refusalIn(err)
 	default:
 		// The store has failed, so have it tested again (s.own). That test must write, because the store may refuse only writes.
-		s.RenewProof(0)
+		s.RenewProof(0) // no earlier write is recent enough to count as proof
 		s.own.expire()
 		if errors.Is(err, blob.ErrSilent) {
 			s.own.set(err) // later transfers then wait briefly for that test, instead of hanging too

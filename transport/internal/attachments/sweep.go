@@ -36,31 +36,39 @@ func (s *Service) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.copyLoop(ctx) })
-	running.Go(func() {
-		s.whileLeading(ctx, "delete files", func(view *state.View) (time.Duration, error) {
-			discarded := slices.DeleteFunc(slices.Collect(view.Uploads()), func(u *boardpb.Upload) bool { return !u.Discarded })
-			if len(discarded) > 0 {
-				return readMarkEvery, s.deleteDiscarded(ctx, view, discarded)
-			}
-			if files, _ := view.StoredTotals(); files == 0 && !s.history.forked.Load() {
-				return 0, nil
-			}
-			// Even with nothing to delete, the leader must keep checking whether a copy of this cluster uses the store
-			// (history.go).
-			_, err := s.ownsStore(ctx)
-			return readMarkEvery, err
-		})
-	})
+	running.Go(func() { s.deleteLoop(ctx) })
+	s.sweepLoop(ctx)
+}
 
+// deleteLoop deletes the bytes of discarded uploads from the store.
+func (s *Service) deleteLoop(ctx context.Context) {
+	s.whileLeading(ctx, "delete files", func(view *state.View) (time.Duration, error) {
+		discarded := slices.DeleteFunc(slices.Collect(view.Uploads()), func(u *boardpb.Upload) bool { return !u.Discarded })
+		if len(discarded) > 0 {
+			return readMarkEvery, s.deleteDiscarded(ctx, view, discarded)
+		}
+		if files, _ := view.StoredTotals(); files == 0 && !s.history.forked.Load() {
+			return 0, nil
+		}
+		// Even with nothing to delete, the leader must keep checking whether a copy of this cluster uses the store
+		// (history.go).
+		_, err := s.ownsStore(ctx)
+		return readMarkEvery, err
+	})
+}
+
+// sweepLoop proposes a sweep whenever files or uploads are no longer used.
+func (s *Service) sweepLoop(ctx context.Context) {
 	var applied uint64
 	var seenAt time.Time
 	s.whileLeading(ctx, "look for unused files", func(view *state.View) (time.Duration, error) {
 		if view.Applied() != applied {
 			applied, seenAt = view.Applied(), time.Now()
 		}
+		began := time.Now()
 		// The board time of a view stands still while the cluster is idle, so add the time since the last change. This estimate
 		// only decides when to propose a sweep; the state machine has the true time.
-		began, now := time.Now(), view.T()+time.Since(seenAt).Milliseconds()
+		now := view.T() + time.Since(seenAt).Milliseconds()
 		sweeps, due := board.PlanSweep(view, now)
 		rest := sweepRestRatio * time.Since(began)
 		err := errors.Join(s.proposeSweeps(ctx, sweeps...), concurrent.Sleep(ctx, rest))
@@ -176,7 +184,7 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 // copyLoop copies the files of restored boards, and those from before a recovery, under this cluster's prefix.
 func (s *Service) copyLoop(ctx context.Context) {
 	type epoch struct{ term, restores uint64 }
-	var lookedIn epoch    // that of the last search that ended without an error
+	var lookedIn epoch    // the epoch of the last search that ended without an error
 	var retryAt time.Time // when to look again for missing files; zero if none is missing
 	s.whileLeading(ctx, "copy restored files", func(view *state.View) (time.Duration, error) {
 		// Look for such files in each new term, after each restore, and when it is time to look again for missing ones.

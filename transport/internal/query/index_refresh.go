@@ -18,7 +18,7 @@ import (
 // follow refreshes the source of a record that the board's journal lists as changed. It tells whether the update may go on.
 func (u *update) follow(table journal.Table, id string) bool {
 	switch {
-	case !u.scan.spend(0):
+	case !u.scan.spend(0): // counts one record without text, and fails once the scan has been stopped
 		return false
 	case table == journal.Messages:
 		u.refresh(messageNames+id, false)
@@ -29,7 +29,8 @@ func (u *update) follow(table journal.Table, id string) bool {
 	default:
 		// If the record is an old version that is retained for an item, its id is the key, a zero byte and the version's number.
 		key, _, _ := strings.Cut(id, "\x00")
-		u.refresh(key, table == journal.Entries)
+		onlyVersions := table == journal.Entries
+		u.refresh(key, onlyVersions)
 	}
 	return true
 }
@@ -54,20 +55,24 @@ func (x *index) addDependent(source, id uint32) {
 // refresh reads a source again. onlyVersions says that the journal reports a change of nothing but the key's versions. If all
 // earlier versions are then still in place, refresh reads just the new ones.
 func (u *update) refresh(name string, onlyVersions bool) {
-	k, isKey := u.all.b.Key(name), !strings.HasPrefix(name, messageNames) && !strings.HasPrefix(name, fileNames)
+	k := u.all.b.Key(name)
+	isKey := !strings.HasPrefix(name, messageNames) && !strings.HasPrefix(name, fileNames)
 	if _, known := u.names.Find(name); !known && isKey && !k.Live() {
 		return
 	}
 	n := u.sourceOf(name)
-	// now collects the source's documents. was has those that must be checked again, and from is the first version to read.
-	var now []uint32
-	was, dependents, from := u.sources[n], u.dependents[n], uint64(0)
+	var now []uint32    // the source's documents after this refresh
+	was := u.sources[n] // has the old documents that must be checked again
+	dependents := u.dependents[n]
+	from := uint64(0) // the first version to read
 	keepsOldest := k.Live() && k.OldestVersion() == was.oldest
 	if onlyVersions && keepsOldest && len(was.documents) > 0 {
 		// If the last indexed version is still current, versions have only been appended, and the old documents need no check.
 		if last := u.documents[was.documents[len(was.documents)-1]].version; u.all.isCurrent(state.Ref{Key: name, Number: last}) {
-			now, from = was.documents, last+1
-			was, dependents = source{}, nil
+			now = was.documents
+			from = last + 1
+			was = source{}
+			dependents = nil
 		}
 	}
 	for _, id := range was.documents {
@@ -94,17 +99,22 @@ func (u *update) refresh(name string, onlyVersions bool) {
 	}
 	u.listed += cap(now) - cap(u.sources[n].documents)
 	u.sources[n].documents = now
-	for _, id := range was.documents {
+	u.tallyRemoved(was.documents)
+	u.judgeAgain(dependents)
+}
+
+// tallyRemoved adds to u.removed those of the documents that are flagged as removed.
+func (u *update) tallyRemoved(ids []uint32) {
+	for _, id := range ids {
 		if flags := u.documents[id].flags; flags&docRemoved != 0 {
-			// The input of a triggered item has a second document at id+1, which is removed with it.
 			u.removed.add(u.words.Length(id))
+			// The input of a triggered item has a second document at id+1, which is removed with it.
 			if flags&docTriggered != 0 {
 				u.setFlags(id+1, docRemoved)
 				u.removed.add(u.words.Length(id + 1))
 			}
 		}
 	}
-	u.judgeAgain(dependents)
 }
 
 // find looks for a version among the documents of a source.
@@ -132,8 +142,11 @@ func (u *update) addEntry(n uint32, e *boardpb.Entry) uint32 {
 	id := u.add(document{version: e.Version, rev: e.Rev, source: n, author: u.sourceOf(e.Author)}, record{entry: e})
 	others := []string{e.ForClaim.GetKey()}
 	if e.Triggered {
-		others = append(others, nameOfRef(e.Cites[0]), u.all.b.HeaderByRef(e.Cites[0]).GetForClaim().GetKey())
-		u.documents[id].cause = u.sourceOf(others[1])
+		cause := nameOfRef(e.Cites[0])
+		itemOfCause := u.all.b.HeaderByRef(e.Cites[0]).GetForClaim().GetKey()
+		others = append(others, cause, itemOfCause)
+		u.documents[id].cause = u.sourceOf(cause)
+		// A second document, at id+1, has the input as it is shown to a reader who may not read the cause.
 		u.add(u.documents[id], record{entry: new(state.KeyScope).Shown(e)})
 	}
 	for _, name := range others {
@@ -153,7 +166,7 @@ func (u *update) addOther(n uint32, was []uint32) []uint32 {
 		return nil
 	}
 	sum := sha256.Sum256([]byte(r.file.GetPath() + "\x00" + r.file.GetText() + r.message.GetContent()))
-	d.version = binary.BigEndian.Uint64(sum[:])
+	d.version = binary.BigEndian.Uint64(sum[:]) // a hash of the text serves as the version
 	id, known := u.find(was, d.version)
 	if !known {
 		id = u.add(d, r)
@@ -202,7 +215,8 @@ func (u *update) setFlags(id uint32, flags uint16) {
 	if d.isArchived() {
 		u.archived++
 	}
-	u.everything.Set(&u.words, id, d.part(true, false))
+	const causeSearched, causeWithheld = true, false // as in a search of everything, by a reader who may see everything
+	u.everything.Set(&u.words, id, d.part(causeSearched, causeWithheld))
 }
 
 func flagIf(is bool, flag uint16) uint16 {

@@ -19,7 +19,10 @@ func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse
 	if refused := board.CheckStepsRead(b, q.GetKey(), q.GetGeneration(), q.GetNames()); refused != nil {
 		return board.Explain(refused)
 	}
-	out, size, limit := &wirepb.StepsAnswer{}, 0, int(min(cmp.Or(q.Limit, stepsPerPage), stepsPerPage))
+	out := &wirepb.StepsAnswer{}
+	limit := int(min(cmp.Or(q.Limit, stepsPerPage), stepsPerPage))
+	size := 0
+	// add puts a step on the page. It returns false instead if the step lacks the prefix, or if the page is full.
 	add := func(v *boardpb.JobStep) bool {
 		if !strings.HasPrefix(v.Name, q.Prefix) {
 			return false
@@ -37,7 +40,8 @@ func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse
 		return true
 	}
 	if len(q.Names) == 0 {
-		b.Steps(q.Key, max(q.Prefix, q.After+"\x00"), add)
+		first := max(q.Prefix, q.After+"\x00") // the zero byte makes the smallest name after q.After
+		b.Steps(q.Key, first, add)
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.Names))) {
 		if name > q.After && out.Next == "" {

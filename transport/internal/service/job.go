@@ -28,9 +28,10 @@ func (s *Service) applyJob(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		return s.Applied(cmp.Or(begun, refused), nil)
 	}
 	defer s.heldGate.Leave()
-	of := claimOf{state.ClusterBoard, state.WaitID(state.Principal(actor), "", 0, c.IdempotencyKey)}
-	call := s.held.hold(of)
-	defer s.held.release(of, call)
+	// The call registers under the command's identity, so that this node tells it when the job ends.
+	id := claimOf{state.ClusterBoard, state.WaitID(state.Principal(actor), "", 0, c.IdempotencyKey)}
+	call := s.held.hold(id)
+	defer s.held.release(id, call)
 	for {
 		r, leader := s.applyNow(ctx, actor, proto.CloneOf(c))
 		switch {
@@ -48,9 +49,10 @@ func (s *Service) applyJob(ctx context.Context, actor *boardpb.Actor, c *boardpb
 			lost := refusal.Unknown(begun.Message + "; then: " + r.Message)
 			lost.Key = begun.Key
 			return s.Applied(lost, leader)
-		default:
+		default: // this try was refused, which does not change that the job has begun
 			return s.Applied(begun, leader)
 		}
+		// Near the call's deadline, wait one last time, and answer shortly before it.
 		wait, last := askAboutJobEach, false
 		if until, set := ctx.Deadline(); set && time.Until(until) < 2*wait {
 			wait, last = time.Until(until)-answerEarly, true

@@ -76,5 +76,6 @@ class CountsFile:
                 self.takes_additions = True
             case [self._key, name, "add", amount]:
                 self._totals = self._totals.plus({name: float(amount)})
+            # A line whose STORED is true only confirms an earlier total, so it is skipped.
             case [self._key, name, total, "false" | "False"]:
                 self._totals = self._totals.set_to({name: float(total)})

@@ -72,7 +72,9 @@ class QueueCalls(Client):
         child = child or ask is not None
         members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
         body = encode(members)
-        handle, feature = handle_of(lease), _feature_of_post(child, accept_identical)
+        handle = handle_of(lease)
+        feature = _feature_of_post(child, accept_identical)
+        # In a job, this keeps a wait from suspending the job in the middle of the post.
         async with between_waits(self._session, self._run, handle, child):
             if child:
                 handle = lease_of_parent(self._session, handle)
@@ -242,8 +244,9 @@ class QueueCalls(Client):
         ends the program.
         """
         inherited = setting(None, "LEASE")
+        is_inherited = bool(inherited) and handle == inherited
         claim: Claim
-        if handle is not None and (handle != inherited or not inherited):
+        if handle is not None and not is_inherited:
             claim = AdoptedClaim(self._session, lease=handle)
         elif inherited:
             claim = BorrowedClaim(self._session, await inherited_grant(self, inherited))
@@ -253,6 +256,7 @@ class QueueCalls(Client):
             async with claim.scope(self._run):
                 lease = (await self._acquire(claim, 0))[0]
                 if lease and isinstance(claim, BorrowedClaim):
+                    # "false" says that a release must not park the item, although the worker's max_attempts would.
                     lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
                     lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
                 with writes_under(claim.holds):

@@ -23,8 +23,8 @@ class TLSFiles:
     def __init__(self, cacert: str, cert: str, key_file: str) -> None:
         self._paths = [path and os.path.abspath(path) for path in (cacert, cert, key_file)]
         self.has_certificate = bool(cert)
-        self._loaded = self._stamps()
-        self._cluster = cluster_of(self._paths[0])
+        self._loaded = self._stamps()  # They tell whether a file has changed since.
+        self._cluster = cluster_of(self._paths[0])  # The cluster's ID, if cacert is a file of a saved profile.
         self._context = self._load()
 
     def context(self) -> ssl.SSLContext:

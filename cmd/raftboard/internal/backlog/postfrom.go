@@ -163,10 +163,12 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	if posted.Restored > 0 {
 		a.console.Warn("note: %s on the board had lost the input, and got it back", cli.CountOf(posted.Restored, "item"))
 	}
+	// If rows exist on the board with other values, different is the message on the first of them.
 	different, differentKey := "", ""
 	if i := posted.FirstDifferent; posted.Different > 0 {
 		item, failed := list.item(i)
-		differentKey, err = item.GetKey(), cmp.Or(err, failed)
+		differentKey = item.GetKey()
+		err = cmp.Or(err, failed)
 		what := "another value"
 		if list.files != nil {
 			what += " or other files"
@@ -181,19 +183,9 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		if sent := posted.New + posted.Existing; sent > 0 {
 			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to post the rest", sent, file.Len())
 		}
-		item, named := errors.AsType[*client.ItemError](err)
-		err = cli.Refused(err)
-		if e, is := errors.AsType[*exitcode.Refused](err); is && named {
-			e.Result.Message = f.place(file.Line(item.Index)) + ": " + e.Result.Message
-			e.Result.FailedOp = nil // a position in a batch means nothing to the user
-			if e.Result.Field == "not_child" {
-				return cli.Hinted(err, "post the children with --to QUEUE, or put $RAFTBOARD_KEY into --key")
-			}
-		} else if named {
-			err = fmt.Errorf("%s: %w", f.place(file.Line(item.Index)), item.Err)
-		}
-		return err
+		return f.explainPostFailure(file, err)
 	}
+	// The notes are deferred, so that they come after the main output.
 	defer a.noteDoneOnlyInFile(ctx, b, list)
 	if list.Len() > 0 {
 		defer func() { a.notePaused(a.rulesForNote(ctx, list.keys.String()), list.all()) }()
@@ -239,10 +231,27 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: advice}
 }
 
+// explainPostFailure words the error of a post for the user. If the error is about one item, it names that item's line in the file.
+func (f *fromFlags) explainPostFailure(file *backlogfile.File, err error) error {
+	item, named := errors.AsType[*client.ItemError](err)
+	err = cli.Refused(err)
+	if e, is := errors.AsType[*exitcode.Refused](err); is && named {
+		e.Result.Message = f.place(file.Line(item.Index)) + ": " + e.Result.Message
+		e.Result.FailedOp = nil // a position in a batch means nothing to the user
+		if e.Result.Field == "not_child" {
+			return cli.Hinted(err, "post the children with --to QUEUE, or put $RAFTBOARD_KEY into --key")
+		}
+	} else if named {
+		err = fmt.Errorf("%s: %w", f.place(file.Line(item.Index)), item.Err)
+	}
+	return err
+}
+
 // limitGarbage lets the heap grow by a fifth plus 24 MiB between collections, where Go would let it double. The keys
 // of a long list have no pointers, so a collection costs little. Go takes only a percentage, so this recomputes it as the heap changes.
 func limitGarbage(ctx context.Context) {
-	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	oldPercent := debug.SetGCPercent(100)
+	defer debug.SetGCPercent(oldPercent)
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for tick := time.Tick(100 * time.Millisecond); ; {
 		select {
@@ -250,7 +259,8 @@ func limitGarbage(ctx context.Context) {
 			return
 		case <-tick:
 			metrics.Read(live)
-			debug.SetGCPercent(20 + int(100*24/max(8, live[0].Value.Uint64()>>20)))
+			liveMiB := max(8, live[0].Value.Uint64()>>20)
+			debug.SetGCPercent(20 + int(100*24/liveMiB))
 		}
 	}
 }

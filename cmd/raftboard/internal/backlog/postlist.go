@@ -53,8 +53,8 @@ func (l *postList) settleFlags() {
 	l.flags.Needs, l.flags.After = l.prerequisites(l.flags.Needs), l.prerequisites(l.flags.After)
 }
 
-// prerequisites removes the entries that are done already. It also turns an id with a slash into its key, if the file's reader
-// has taken that id for a whole key although no item can have it.
+// prerequisites removes the entries that are done already. It also corrects ids that contain a slash, which the file's reader
+// takes for whole keys. If such an entry is outside the leased namespaces, no item can have it as its key, so it is read as an id.
 func (l *postList) prerequisites(entries []string) []string {
 	for i, id := range entries {
 		if l.KeyOfID != nil && !l.isLeased(id) && l.isLeased(l.KeyOfID(id)) {

@@ -109,14 +109,16 @@ func (a *app) rulesForNote(ctx context.Context, pattern string) *wirepb.RulesAns
 
 // notePaused names the pauses and spent budgets that keep posted items from starting.
 func (a *app) notePaused(rules *wirepb.RulesAnswer, items iter.Seq2[int, *boardpb.Item]) {
-	var paused []state.Pattern
-	spent := map[string]string{}
+	var paused []state.Pattern   // the rules that stop their queues and have had no note yet
+	spent := map[string]string{} // for each of their patterns, the text on a spent budget, or ""
 	for _, row := range rules.GetRules() {
 		if rule, why := state.ParsePattern(row.GetRule().GetPattern()); why == "" && row.GetRule().Stops() {
-			paused, spent[rule.String()] = append(paused, rule), a.console.BudgetStopText(row.Rule)
+			paused = append(paused, rule)
+			spent[rule.String()] = a.console.BudgetStopText(row.Rule)
 		}
 	}
 	for _, item := range items {
+		// A rule gets its note at the first item that it matches, and then leaves the list.
 		paused = slices.DeleteFunc(paused, func(rule state.Pattern) bool {
 			holds := rule.Match(item.Key)
 			if stop := spent[rule.String()]; holds && stop != "" {

@@ -150,6 +150,7 @@ func (r *reader) sheetRows(book *openBook, sheet string) (*scanner, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Two readers go through the sheet in step. One gives the stored values, and the other the text that a spreadsheet shows.
 	stored, err := book.Rows(sheet)
 	if err != nil {
 		return nil, err
@@ -178,7 +179,8 @@ func (r *reader) sheetRows(book *openBook, sheet string) (*scanner, error) {
 		if err := r.checkUnpacked(size, book.packedBytes, saveAsCSVHint); err != nil {
 			return nil, err
 		}
-		r.record, columns = appendRecord(r.record[:0], row), max(columns, min(width(row), maxColumns))
+		r.record = appendRecord(r.record[:0], row)
+		columns = max(columns, min(width(row), maxColumns))
 		text.Append(r.record)
 	}
 	if cells.long.rows > 0 {
@@ -231,7 +233,10 @@ func (r *reader) chooseSheet(book *openBook) (string, error) {
 	if len(filled) > 1 {
 		return "", errorAt(0, "name one of them, as in --sheet "+shellWord(filled[0]), "the workbook has data in several sheets: %s", quote(strings.Join(filled, ", ")))
 	}
-	return strings.Join(filled, ""), nil
+	if len(filled) == 0 {
+		return "", nil
+	}
+	return filled[0], nil
 }
 
 // sampleSheet tells whether a sheet has data, and whether one of its first rows has all the named columns.
@@ -254,7 +259,9 @@ func (r *reader) sampleSheet(book *openBook, sheet string) (hasData, fits bool, 
 			return false, false, err
 		}
 		if width(row) > 0 {
-			sampled, hasData, fits = sampled+1, true, r.countNamed(row) == len(r.required())
+			sampled++
+			hasData = true
+			fits = r.countNamed(row) == len(r.required())
 		}
 	}
 	return hasData, fits, rows.Error()

@@ -84,7 +84,8 @@ func (con *Console) ErrorText(err error) string {
 	return context + reworded.Error()
 }
 
-// globalFlags returns those of the wanted flags that this call was given and that no variable supplies.
+// globalFlags returns those of the wanted flags that this call was given and that no variable supplies. command is the
+// subcommand that the hint suggests, or "" if that is not known.
 func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string) {
 	if con.Command == nil {
 		return ""
@@ -96,7 +97,8 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 	root := con.Command.Root()
 	// Find does not fail, because a test checks that every command in a hint exists.
 	suggested, _, _ := root.Find(strings.Fields(command))
-	byDataDir := con.g.DataDir != "" && wanted&hint.Address != 0 && cmp.Or(suggested, root).Flag("data-dir") != nil
+	suggested = cmp.Or(suggested, root)
+	byDataDir := con.g.DataDir != "" && wanted&hint.Address != 0 && suggested.Flag("data-dir") != nil
 	if byDataDir {
 		flags += " --data-dir " + hint.Quote(con.g.DataDir)
 	}
@@ -110,6 +112,7 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 		if f.Name == "endpoints" {
 			value = strings.Join(con.g.Endpoints, ",")
 		}
+		// Each case without a body leaves the flag out.
 		switch {
 		case f.Name == "loop" && value == "" && wanted&hint.NeedsLoop != 0:
 			flags += " --loop LOOP"
@@ -117,7 +120,7 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 		case wanted&global.group == 0, !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))):
 		// The flag was derived from --data-dir, which the hint repeats instead.
 		case byDataDir && global.group == hint.Address && !con.g.Typed(f.Name):
-		case cmp.Or(suggested, root).Flag(f.Name) != f: // the command has a flag of its own with this name
+		case suggested.Flag(f.Name) != f: // the command has a flag of its own with this name
 		case f.Name == "token":
 			// The token itself is not shown, because hints end up in logs.
 			flags += " --token TOKEN"

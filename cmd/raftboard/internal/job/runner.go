@@ -82,7 +82,10 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	if !r.Prompt {
 		value = inputOf(value)
 	}
-	stdout, said, stderr := &output{overflow: stop, log: log.Stdout}, newStream(log.Show, log.Stdout), newStream(log.Show, log.Stderr)
+	// The standard output goes to stdout, which collects the result, or with RequireFinish to said, which only logs it.
+	stdout := &output{overflow: stop, log: log.Stdout}
+	said := newStream(log.Show, log.Stdout)
+	stderr := newStream(log.Show, log.Stderr)
 	var to io.Writer = stdout
 	if r.RequireFinish {
 		to = said
@@ -91,7 +94,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	said.lines.flush()
 	stderr.lines.flush()
 	if err != nil {
-		_, _ = said.end.Write(stdout.data)
+		_, _ = said.end.Write(stdout.data) // there is no result, so the error may quote the output
 	}
 	addLastWords(err, said.end, stderr.end, log.Mask)
 	switch {
@@ -137,7 +140,7 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	}
 	defer errPipe.Close()
 	cmd.Stdout, cmd.Stderr = outPipe.W, errPipe.W
-	var stdin io.WriteCloser
+	var stdin io.WriteCloser // stays nil if the whole input could be put into a pipe in advance
 	if filled := platform.FilledPipe(input); filled != nil {
 		defer func() { _ = filled.Close() }()
 		cmd.Stdin = filled
@@ -158,8 +161,9 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 			_ = stdin.Close()
 		}()
 	}
-	if platform.ReadBriefly(shortCommand, outPipe.OutputPipe, errPipe.OutputPipe) {
-		outPipe.copyEarly() // now, because the command may have closed its outputs and run on
+	if outputsEnded := platform.ReadBriefly(shortCommand, outPipe.OutputPipe, errPipe.OutputPipe); outputsEnded {
+		// Copy before the wait below, because the command may have closed its outputs and still run for long.
+		outPipe.copyEarly()
 		errPipe.copyEarly()
 	} else {
 		outPipe.copyRest()
@@ -199,6 +203,7 @@ func pipeTo(to io.Writer) (*pipe, error) {
 	return &pipe{OutputPipe: p, to: to}, err
 }
 
+// copyEarly copies what platform.ReadBriefly has read.
 func (p *pipe) copyEarly() {
 	if len(p.Early) > 0 {
 		_, _ = p.to.Write(p.Early) // the writers of a Runner cannot fail
@@ -244,7 +249,7 @@ func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen boo
 		rest := make([]byte, largestPipe)
 		n := platform.ReadNow(fd, rest)
 		_, _ = p.to.Write(rest[:max(n, 0)])
-		keptOpen = platform.ReadNow(fd, rest) != 0
+		keptOpen = platform.ReadNow(fd, rest) != 0 // 0 is the end of the output, which means that no writer is left
 	})
 	return keptOpen
 }

@@ -27,13 +27,16 @@ import (
 // Each process locks a file of its own before it looks for the files of the other kind. So of any call and wait, at
 // least one sees the other, and a killed process holds up nobody.
 const (
-	gate = "gate" // has those files, whose names begin with their kind
+	// gate is the directory of those files. Each name begins with the kind of its process.
+	gate = "gate"
 	// waitTurn is a file that a wait locks while it talks to the board, so that only one does at a time.
-	waitTurn    = "wait-turn"
-	failedPosts = "posts-failed" // has a file for each post that has failed, until the same post succeeds
+	waitTurn = "wait-turn"
+	// failedPosts is a directory with a file for each post that has failed, until the same post succeeds.
+	failedPosts = "posts-failed"
 	// refusedChild is a file that says why the board has refused to post a child item, if it would refuse that in every attempt.
 	refusedChild = "child-refused"
 
+	// kindSleep begins with kindWait, so a sleep also counts as a wait.
 	kindCall, kindWait, kindSleep = "call-", "wait-", "wait-sleep-"
 
 	lookAtGateEvery = 10 * time.Millisecond
@@ -117,6 +120,7 @@ func (d StepDir) CloseGate(ctx context.Context, lease *boardpb.LeaseRef, name st
 	if err != nil {
 		return withdraw, err
 	}
+	// This directory records that the attempt has used the name.
 	used := d.path("wait-" + fileNameFor(lease.Key, fmt.Sprint(lease.Generation), name))
 	if err := os.Mkdir(used, 0o755); errors.Is(err, fs.ErrExist) {
 		return withdraw, steps.WaitRepeated(name)

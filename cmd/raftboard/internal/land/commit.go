@@ -70,7 +70,8 @@ func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
 	return err
 }
 
-// commitDraft prefers the command's messages, then that of the earlier work, and then the worker's own.
+// commitDraft commits the staged work. For the message it prefers the command's own messages,
+// then that of the earlier work, and then the worker's own.
 func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	t, q := a.tree, a.tree.git.inquire(ctx)
 	marked, err := t.markedFiles(ctx, d.base, d.work)
@@ -93,12 +94,13 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
 		a.commandsMessage = false
 		if is[messageRefused](err) {
-			// The hooks have refused the worker's own message. Run them on that message without the work: alone is their refusal, and
-			// untried is the error if they could not be run.
-			if alone, untried := a.tryMessageHooks(ctx, d.base); untried != nil {
+			// The hooks have refused the worker's own message. Run them on that message without the work, to see which is at fault.
+			refusal, runErr := a.tryMessageHooks(ctx, d.base)
+			if runErr != nil {
 				t.Refused = true
-				return untried
-			} else if alone != nil && a.needsTemplate(ctx, d.base, alone) {
+				return runErr
+			}
+			if refusal != nil && a.needsTemplate(ctx, d.base, refusal) {
 				t.Refused = false
 				return uncommitted{err}
 			}
@@ -118,7 +120,7 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 			return err
 		}
 		switch err := t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-"); {
-		case statusOf(err) != 1:
+		case statusOf(err) != 1: // Git exits with 1 if a hook refuses
 			return err
 		case exists(t.own(messageFile)):
 			return messageRefused{namingHooks(err, t.clone.messageHooks()...)}
@@ -131,8 +133,9 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 	err := commit()
 	// A hook that formats files fails after it has changed them. So stage again, and if the files have changed, try once more.
 	if is[mendable](err) {
-		if formatted, unstaged := t.stage(ctx, d.base); unstaged != nil {
-			t.Refused, err = true, unstaged
+		if formatted, stageErr := t.stage(ctx, d.base); stageErr != nil {
+			t.Refused = true
+			err = stageErr
 		} else if !slices.Equal(formatted, d.work) {
 			err = commit()
 		}
@@ -141,8 +144,9 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 		return "", err
 	}
 	q := t.git.inquire(ctx)
+	// A hook may have added files that must not land, or moved HEAD. The commit is then made again, from the index.
 	var added bool
-	_, added, q.err = t.unstageForeign(ctx, d.base) // a hook may add files
+	_, added, q.err = t.unstageForeign(ctx, d.base)
 	if moved := q.commitOf("HEAD^") != d.base; q.err == nil && (added || moved) {
 		return t.commitIndex(ctx, d.base, message)
 	}

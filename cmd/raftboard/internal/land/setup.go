@@ -16,7 +16,8 @@ import (
 // This file separates the command's changes, which land, from what --setup or a post-checkout hook has written into the
 // work tree, which does not.
 
-// watchSetup records what the setup writes, which is no part of the work.
+// watchSetup records what the setup writes, which is no part of the work. It stores the Git trees from before and after the
+// setup in t.SetUp[0] and t.SetUp[1].
 func (t *tree) watchSetup(ctx context.Context, setUp func() error) (err error) {
 	if t.SetUp[0], err = t.git.run(ctx, "write-tree"); err != nil {
 		return err
@@ -92,6 +93,7 @@ func (a *attempt) mergeSetupAndWork(ctx context.Context) error {
 		return err
 	}
 	earlier, err := t.changesByPath(ctx, t.Start, t.SetUp[0])
+	// effects is narrowed down to what the setup has written only because of the earlier work.
 	effects := maps.Clone(written)
 	maps.DeleteFunc(effects, func(name string, c change) bool { return c.isNew() && !lockFile.MatchString(name) })
 	err = cmp.Or(err, a.dropUsualChanges(ctx, effects))
@@ -115,16 +117,17 @@ func (a *attempt) mergeSetupAndWork(ctx context.Context) error {
 // setup in a scratch tree. If changes remain, it runs the setup there once more, to find the files that differ in each
 // run.
 func (a *attempt) dropUsualChanges(ctx context.Context, changes map[string]change) (err error) {
-	var before map[string]change
-	for round, unsure := 0, len(changes) > 0; round < 2 && unsure && err == nil; round++ {
-		var bare map[string]change
+	var before map[string]change // what the previous round's run has written
+	unsure := len(changes) > 0   // some change may still turn out to be usual
+	for round := 0; round < 2 && unsure && err == nil; round++ {
+		var bare map[string]change // what this round's run writes, without the earlier work
 		err = a.inScratchTree(ctx, a.tree.Start, a.Env, func(s *attempt) (err error) {
 			err = cmp.Or(s.tree.updateSubmodules(ctx), s.tree.copySettings(ctx))
 			if err = cmp.Or(err, s.tree.watchSetup(ctx, func() error { return s.setUp(ctx) })); err == nil {
 				bare, err = s.tree.writtenBySetup(ctx)
+			} else if !is[*gitError](err) {
 				// The setup fails without the earlier work, which may be what mends it. With nothing to compare, all its changes count as
 				// usual.
-			} else if !is[*gitError](err) {
 				a.log("without the earlier work, %v; so nothing that it writes lands", err)
 				bare, err = changes, nil
 			}
@@ -137,7 +140,8 @@ func (a *attempt) dropUsualChanges(ctx context.Context, changes map[string]chang
 			varies := round > 0 && c != before[name]
 			writtenInEachRun := changes[name].path != "" && before[name].path != ""
 			if varies && writtenInEachRun && lockFile.MatchString(name) {
-				// npm may write the tree's name into a lock file. The work has changed the file only if it differs by more than that.
+				// npm may write the tree's name into a lock file, so two bare runs differ in a few lines. If the real run differs from a
+				// bare one in just as many lines, the work has not changed the file.
 				varies = distance(q, c, changes[name]) == distance(q, c, before[name])
 			}
 			if c.isNew() || c.after == changes[name].after || varies {
@@ -199,11 +203,11 @@ func (t *tree) newIgnored(ctx context.Context) ([]string, error) {
 		groups[group] = append(groups[group], cut(name, 100))
 	}
 	var names []string
-	for _, group := range slices.SortedFunc(maps.Keys(groups), func(x, y string) int { return cmp.Or(len(groups[x])-len(groups[y]), cmp.Compare(x, y)) }) {
+	smallestFirst := func(x, y string) int { return cmp.Or(len(groups[x])-len(groups[y]), cmp.Compare(x, y)) }
+	for _, group := range slices.SortedFunc(maps.Keys(groups), smallestFirst) {
 		if len(groups[group]) < many {
 			names = append(names, groups[group]...)
-			// A directory that the setup made, such as node_modules, is not worth naming just because it has gained files.
-		} else if !t.wasIgnored(group) {
+		} else if !t.wasIgnored(group) { // a directory that the setup made, such as node_modules, is not worth naming
 			names = append(names, cut(group, 100))
 		}
 	}

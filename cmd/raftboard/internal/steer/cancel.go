@@ -67,11 +67,12 @@ func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total
 	if err == nil && nothingIsStuck {
 		return
 	}
-	stuck := "the dependents of those items, if they have any,"
-	if max(total.Changed, counts.GetCancelled())+counts.GetBlocked() <= maxCounted {
+	stuck := "the dependents of those items, if they have any," // the wording if they cannot be counted
+	itemsToWalk := max(total.Changed, counts.GetCancelled()) + counts.GetBlocked()
+	if itemsToWalk <= maxCounted {
 		trial := s.Selection
-		// After a real cancel, the selected items have the status cancelled, so the trial must select that status.
 		trial.DryRun = true
+		// After a real cancel, the selected items have the status cancelled, so the trial must select that status.
 		if !s.DryRun {
 			trial.Statuses = statuses{cancelled}
 		}

@@ -36,11 +36,12 @@ func (m *meter) expect(size uint64) {
 
 // options returns the options for one transfer call, whose files the caller has already counted with m.expect.
 func (m *meter) options() client.TransferOptions {
-	counted := map[string]int64{}
+	counted := map[string]int64{} // the bytes of each file that m.done includes already
 	return client.TransferOptions{OnProgress: func(name string, done, _ int64) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.done, counted[name] = m.done+done-counted[name], done
+		m.done += done - counted[name]
+		counted[name] = done
 		m.line.Update("%s %s: %s of %s", m.verb, cli.CountOf(m.files, "file"), render.Bytes(uint64(m.done)), render.Bytes(uint64(m.total)))
 	}}
 }

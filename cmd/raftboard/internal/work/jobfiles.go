@@ -47,7 +47,7 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	}
 	opts, stop := f.showProgress("fetching its files")
 	err := f.lease.Download(ctx, f.in, opts)
-	if stop() && err == nil {
+	if shown := stop(); shown && err == nil {
 		_ = f.lease.Progress("fetched its files", nil)
 	}
 	switch {
@@ -62,9 +62,9 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	return fmt.Errorf("the item's files could not be fetched: %w", err)
 }
 
-// outcome corrects the result and the error (ending) of a command that has left its completion to the worker. A command does
-// that if it cannot store its files (see job.LeaveCompletion). It then counts as a success, because a bad exit status only
-// says that the command could not complete the item itself.
+// outcome corrects the result (done) and the error (ending) of a command. A command that cannot store its files may leave its
+// completion for the worker to send (see job.LeaveCompletion). Such a command counts as a success, because its bad exit status
+// only says that it could not complete the item itself.
 func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	if ending == nil || commandFailed(ending) {
 		if left, found, intact := job.LeftCompletion(f.out); intact {
@@ -92,22 +92,22 @@ func commandFailed(ending error) bool {
 //
 // ctx must outlast the lease, because the files of a failure are stored after its time limit too.
 func (f jobFiles) store(ctx context.Context, done client.Done, ending error, failed bool) (client.Done, error) {
-	has, err := job.HasOutputs(f.out)
-	if !has && err == nil {
+	hasOutputs, err := job.HasOutputs(f.out)
+	if !hasOutputs && err == nil {
 		return done, ending
 	}
-	// itself says that the command has ended the attempt on the board, as with "raftboard fail". ended then says how.
-	ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx))
+	// The command may have ended the attempt on the board itself, as with "raftboard fail".
+	ended, endedItself := f.lease.EndedElsewhere(context.WithoutCancel(ctx))
 	failedItself := ended.Outcome == client.AttemptFailed || ended.Outcome == client.AttemptParked
-	workerWillFail := failed && !itself
+	workerWillFail := failed && !endedItself
 	switch {
 	case ended.Outcome == client.AttemptDone:
 		f.checkResult(context.WithoutCancel(ctx))
 		return done, ending
-	case has && (failedItself || workerWillFail):
+	case hasOutputs && (failedItself || workerWillFail):
 		return done, f.storeFailed(ctx, ending)
 	// There is no result to attach the outputs to, or they could not be listed.
-	case itself || ending != nil || err != nil:
+	case endedItself || ending != nil || err != nil:
 		return done, cmp.Or(ending, err)
 	}
 	return f.upload(func(opts client.KeepOptions) (client.Done, error) {
@@ -136,7 +136,7 @@ func mayHaveKeptOutput(lease *client.Lease) bool {
 func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (client.Done, error) {
 	opts, stop := f.showProgress("storing its files")
 	done, err := send(client.KeepOptions{TransferOptions: opts, Kind: f.kind})
-	if stop() && err == nil {
+	if shown := stop(); shown && err == nil {
 		_ = f.lease.Progress("stored its files", nil)
 	} else if e, is := errors.AsType[*kept.Error](err); is {
 		// The files stay on this machine. Report their place again, because the transfer's last progress may have replaced
@@ -174,7 +174,9 @@ func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 // and leaves the command's own progress in place. stop ends the reports, and tells whether there was any.
 func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop func() (shown bool)) {
 	var mu sync.Mutex
-	text, ended := doing, make(chan bool)
+	text := doing
+	// stop receives from this channel. That ends the goroutine, which sends whether it has reported anything.
+	ended := make(chan bool)
 	go func() {
 		for shown := ""; ; {
 			select {
@@ -184,7 +186,8 @@ func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop fun
 			}
 			mu.Lock()
 			if text != shown {
-				shown, _ = text, f.lease.Progress(text, nil) // the transfer does not depend on it
+				_ = f.lease.Progress(text, nil) // the transfer does not depend on it
+				shown = text
 			}
 			mu.Unlock()
 		}
