@@ -104,13 +104,14 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 	var unable error
 	asked := map[*endpoint]int{}
 	var failingSince time.Time
-	limits := c.withCallLimits
+	// At first, connecting gives up early if no node can be reached. After some progress it gets the whole of Config.Timeout.
+	limitConnecting := c.withCallLimits
 	// Three counters: failures is for tries in which a node failed, waits for tries that met a limit on requests,
 	// and repeats for tries that the store broke off.
 	for failures, waits, repeats := 0, 0, 0; ; {
 		var ep *endpoint
 		if unable == nil {
-			connecting, cancel := limits(ctx)
+			connecting, cancel := limitConnecting(ctx)
 			var err error
 			ep, err = c.connected(connecting, anywhere)
 			cancel()
@@ -120,6 +121,7 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		} else if ep = c.notYetAsked(ctx, asked); ep == nil {
 			return unable
 		}
+		// Note the token, to see after a refusal whether a newer one has come.
 		// The error can be ignored, because the stream asks for the token too and reports the same failure.
 		token, _ := c.tokens().current()
 		g := &leg{ep: ep}
@@ -133,13 +135,16 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		}
 		// The try got further than any before it, so the earlier failures no longer count.
 		if g.advanced {
-			failures, repeats, unable, limits = 0, 0, nil, c.withCallTimeout
+			failures, repeats = 0, 0
+			unable = nil
 			clear(asked)
+			limitConnecting = c.withCallTimeout
 		}
 		switch {
 		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
 			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
-			failures, waits = 0, waits+1
+			waits++
+			failures = 0 // a node has answered
 		// The store failed in the middle of an upload. The node keeps no copy of the part that it was storing, so the client has to
 		// send that part again.
 		case g.flowing && repeats < leastTries && isStoreDown(err):
@@ -240,9 +245,10 @@ func receiveAll[M interface{ GetFailure() *boardpb.Result }](g *leg, stream inte
 		if res := message.GetFailure(); res != nil {
 			return &Error{Result: res}
 		}
-		g.setBusy(true, false)
+		const busy, idle, noProgress = true, false, false
+		g.setBusy(busy, noProgress)
 		moved, err := take(message)
-		g.setBusy(false, moved)
+		g.setBusy(idle, moved)
 		if err != nil {
 			return err
 		}

@@ -30,11 +30,12 @@ func (c *Client) memberEndpoints(ctx context.Context, local bool) ([]string, err
 	return members.Endpoints, err
 }
 
-// settleLogin detaches a Config from its saved login if the caller has replaced the endpoints or the token. Otherwise it sets
-// FindNodes, so that the client finds the nodes that other programs have saved in that login.
+// settleLogin detaches a Config from its saved login if the caller has replaced the endpoints or has set a token. Otherwise it gives
+// FindNodes a default, so that the client finds the nodes that other programs have saved in that login.
 func (c *Config) settleLogin() {
 	login := c.login
-	if login == nil || !slices.Equal(c.Endpoints, login.Endpoints) || c.Token+c.TokenFile != "" {
+	hasOwnToken := c.Token != "" || c.TokenFile != ""
+	if login == nil || !slices.Equal(c.Endpoints, login.Endpoints) || hasOwnToken {
 		c.login = nil
 	} else if c.FindNodes == nil {
 		c.FindNodes = func() Membership { return Membership{ClusterID: login.ClusterID, Endpoints: login.SavedEndpoints()} }
@@ -54,7 +55,7 @@ func (r *router) noteMembers(list *wirepb.MembersResponse) {
 		return
 	}
 	r.members = list
-	r.saver.Heard()
+	r.saver.Heard() // wake the saver, which writes the addresses into the login
 	select {
 	case r.membersChanged <- struct{}{}:
 	default:

@@ -28,11 +28,12 @@ type KeepOptions struct {
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
-	if done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, kept.Sweep); err == nil || errors.Is(err, ErrItemCancelled) {
+	isFolderFull := kept.Sweep // it removes old kept outputs, and then tells whether their folder is still full
+	done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, isFolderFull)
+	if err == nil || errors.Is(err, ErrItemCancelled) {
 		return done, err
 	}
-	// Sweep removes old kept outputs, and reports whether their folder is still full.
-	if w := l.loop.worker; kept.Sweep() && w != nil {
+	if w := l.loop.worker; isFolderFull() && w != nil {
 		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
 	}
 	place := l.keptAt(opts)
@@ -62,7 +63,8 @@ func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 func (l *Lease) FinishOnly() bool { return l.claimed.GetFinishOnly() }
 
 func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
-	// A first attempt has no earlier output. A key without a value serves as a lock, under which each holder does something else.
+	// A first attempt has no earlier output. Version 0 means that the key has no value. Such a key serves as a lock, under
+	// which each holder does something else.
 	if len(l.previous) == 0 || l.version == 0 {
 		return done, false, nil
 	}
@@ -75,10 +77,12 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	// Record this attempt's generation with the output. An item lists only its last few attempts, so after a long outage the method
 	// continues would no longer find the old generation.
 	_ = place.Write(out)
+	changed, err := l.prerequisitesChanged(ctx, out)
 	// If the check fails for a passing reason, the output stays kept for a later attempt.
-	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
+	if survivable(err) || ctx.Err() != nil {
 		return done, true, l.reportKeptOutput(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
-	} else if changed || err != nil { // what cannot be checked may have changed
+	}
+	if changed || err != nil { // what cannot be checked may have changed
 		return done, false, nil
 	}
 	files, err := l.UploadDir(ctx, place.Files(), opts.TransferOptions)
@@ -90,6 +94,7 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
 	// The files are refused for good, but the job may not run again either. The error below parks the item again.
 	case l.FinishOnly() && isPermanent(err):
+	// The fault may lie with these files, and the attempt is still running, so the job can make new ones.
 	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return done, false, nil

@@ -53,7 +53,7 @@ func completionOf(item *wirepb.ItemResult) completion {
 	return completion{item.Key, item.DoneWallMs, item.Generation}
 }
 
-// lookUp finds the completion that an event reports.
+// lookUp finds the completion that an event reports. It also tries generation 0, under which an old node's results are stored.
 func lookUp[V any](in map[completion]V, e *boardpb.Event) (V, bool) {
 	if v, found := in[completion{e.Key, e.WallMs, e.Generation}]; found {
 		return v, true
@@ -85,7 +85,7 @@ func (f *follower) run(ctx context.Context) error {
 		return err
 	}
 	f.nextRev = start.Rev + 1
-	watch, err := f.watch(ctx, false)
+	watch, err := f.b.Watch(ctx, f.watchOptions())
 	if err != nil {
 		return err
 	}
@@ -98,12 +98,15 @@ func (f *follower) run(ctx context.Context) error {
 	}
 	// The queue is empty, but the node that serves the watch may lag behind the one that said so. A second watch, which ends at the
 	// present, brings the remaining events.
-	rest, err := f.watch(ctx, true)
+	upToNow := f.watchOptions()
+	upToNow.NoFollow = true
+	rest, err := f.b.Watch(ctx, upToNow)
 	if err != nil {
 		return err
 	}
 	defer rest.Close()
-	return f.follow(ctx, rest, false)
+	const untilEmpty = false
+	return f.follow(ctx, rest, untilEmpty)
 }
 
 func (f *follower) count(ctx context.Context) (Read, error) {
@@ -118,8 +121,9 @@ func (f *follower) count(ctx context.Context) (Read, error) {
 	return at, nil
 }
 
-func (f *follower) watch(ctx context.Context, noFollow bool) (*Watch, error) {
-	return f.b.Watch(ctx, WatchOptions{Patterns: []string{f.pattern}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE}, FromRev: f.nextRev, NoFollow: noFollow})
+// watchOptions asks for the completions that have not been handled yet.
+func (f *follower) watchOptions() WatchOptions {
+	return WatchOptions{Patterns: []string{f.pattern}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE}, FromRev: f.nextRev}
 }
 
 func (f *follower) list(ctx context.Context) error {
@@ -148,21 +152,21 @@ func (f *follower) list(ctx context.Context) error {
 // follow handles events until the watch ends, or with untilEmpty until nothing more can finish.
 func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) error {
 	for {
-		events, err := f.nextEvents(ctx, watch)
+		events, watchErr := f.nextEvents(ctx, watch) // there may be events even with an error
 		if err := f.report(ctx, events); err != nil {
 			return err
 		}
 		switch {
-		case err == io.EOF:
+		case watchErr == io.EOF:
 			return nil
-		case err != nil:
-			return err
+		case watchErr != nil:
+			return watchErr
 		case untilEmpty && len(events) == 0:
 			_, err := f.count(ctx)
 			if err == nil && !MoreToCome(f.queue) {
 				return nil
 			}
-			if err != nil && !f.outage(ctx, err) {
+			if err != nil && !f.pauseForOutage(ctx, err) {
 				return err
 			}
 		}
@@ -206,7 +210,7 @@ func (f *follower) report(ctx context.Context, events []*boardpb.Event) error {
 	})
 	for batch := range slices.Chunk(events, maxResultsPage) {
 		items, err := f.read(ctx, batch)
-		for f.outage(ctx, err) {
+		for f.pauseForOutage(ctx, err) {
 			items, err = f.read(ctx, batch)
 		}
 		if err != nil {
@@ -226,9 +230,9 @@ func (f *follower) report(ctx context.Context, events []*boardpb.Event) error {
 	return nil
 }
 
-// outage tells whether a read failed only because no leader answered, and pauses if so. The watch
+// pauseForOutage pauses if a read failed only because no leader answered, and tells whether to read again. The watch
 // outlasts an outage, and the reads must too.
-func (f *follower) outage(ctx context.Context, err error) bool {
+func (f *follower) pauseForOutage(ctx context.Context, err error) bool {
 	return err != nil && !final(err) && f.b.c.rest(ctx, time.Second) == nil
 }
 
@@ -256,6 +260,7 @@ func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[compl
 	if !featureResultsByKeys.missingIn(err) {
 		return items, err
 	}
+	// The node is too old for a query by keys, so ask for each key on its own.
 	for _, key := range keys {
 		if err := collect(&wirepb.ResultsQuery{Pattern: key}); err != nil {
 			return nil, err

@@ -34,7 +34,7 @@ type batchWork struct {
 	fn   func(context.Context, []*Lease) ([]ItemResult, error)
 }
 
-// wanted is how many items the next claim of a slot asks for.
+// wanted is how many items the worker's next claim asks for.
 func (w *worker) wanted() int {
 	if w.batch == nil {
 		return 1
@@ -44,8 +44,8 @@ func (w *worker) wanted() int {
 
 var errNoResult = errors.New("the work function returned no result for this item of its batch")
 
-// attemptBatch works on the items of one claim. If a retried item came behind others, it gets a call of its own
-// after theirs. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
+// attemptBatch works on the items of one claim. If the last item has had an attempt before, it gets a call of its own
+// after the call for the others. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
 func (w *worker) attemptBatch(leases []*Lease) {
 	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
 		// After a panic in the first call, the worker has stopped, so this call only gives the item back.
@@ -57,6 +57,7 @@ func (w *worker) attemptBatch(leases []*Lease) {
 
 // attemptTogether calls the function once.
 func (w *worker) attemptTogether(leases []*Lease) {
+	// Give back the items that must not begin, because the worker is stopping or their grant is out of date.
 	leases, unfit := split(leases, w.mayBegin)
 	w.attemptsBegan(len(unfit))
 	w.attemptsEnded(unfit, w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
@@ -76,7 +77,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	for _, lease := range leases {
 		lease.lastTry.Store(w.mayBeLast(lease))
 	}
-	leases[0].restOfBatch.Store(new(leases[1:]))
+	leases[0].restOfBatch.Store(new(leases[1:])) // so that the others can share the log of the first
 	results, err := w.callBatch(ctx, leases)
 	returned = true
 	results = w.resultsFor(leases, results, err)
@@ -124,7 +125,8 @@ func (w *worker) batchContext(leases []*Lease) (_ context.Context, release func(
 
 // resultsFor puts what a function returned into the order of its leases, with a result for each.
 func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure error) []ItemResult {
-	results, open := make([]ItemResult, len(leases)), make(map[*Lease]int, len(leases))
+	results := make([]ItemResult, len(leases))
+	open := make(map[*Lease]int, len(leases)) // the leases that have no result yet, with their indexes
 	for i, lease := range leases {
 		open[lease] = i
 	}

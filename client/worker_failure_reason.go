@@ -77,6 +77,7 @@ func (c *Client) wordsOf(err error) string {
 // addsNothing tells whether an error only repeats what the board already knows, such as that the lease is lost.
 // It does not unwrap errors for that comparison, because a wrapper has a text of its own, which does add something.
 func addsNothing(err error) bool {
+	// A RetryAfter without a cause adds nothing, unless a wrapper has changed its text.
 	if later, ok := errors.AsType[retryAfterError](err); ok && later.cause == nil {
 		return err.Error() == later.Error()
 	}
@@ -99,19 +100,23 @@ func (l *Lease) logCause(err error) {
 // the attempt's progress text.
 func (l *Lease) preserveCause(err error) {
 	l.logCause(err)
-	// These errors are not kept in that way, because the job's own progress text says more than they do.
+	// The known errors stay out of the progress text, because the job's own progress text says more than they do.
 	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork}
 	if !addsNothing(err) && !slices.ContainsFunc(known, func(e error) bool { return e.Error() == err.Error() }) {
 		l.openLog().Keep(l.loop.c.wordsOf(err), l.sendsOutput())
 	}
 }
 
-// needsLog tells whether a function's error will not become the reason of a failure, or not all of it.
+// needsLog tells whether a function's error must go into the log, because no failure will have all of it as its reason.
 func (w *worker) needsLog(lease *Lease, err error) bool {
 	if addsNothing(err) || !lease.sendsOutput() {
 		return false
 	}
-	return w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil
+	if w.givesNoReason(lease, err) {
+		return true
+	}
+	reasonIsCut := len(err.Error()) > maxReason
+	return reasonIsCut && lease.Context().Err() == nil
 }
 
 // givesNoReason tells whether the attempt is going to end without a failure that has err as its reason.
@@ -146,12 +151,13 @@ func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 	if first < 0 {
 		return
 	}
-	carrier, cause, shared := leases[first], results[first].Err, leases[0].log.Load()
-	if shared != nil && first > 0 {
-		carrier.openLog().Copy(shared)
+	carrier, cause := leases[first], results[first].Err
+	batchLog := leases[0].log.Load() // nil if the batch has logged nothing
+	if batchLog != nil && first > 0 {
+		carrier.openLog().Copy(batchLog)
 	}
-	logged := w.needsLog(carrier, cause)
-	if logged {
+	causeIsLogged := w.needsLog(carrier, cause)
+	if causeIsLogged {
 		carrier.logCause(cause)
 	}
 	for i := first + 1; i < len(leases); i++ {
@@ -159,7 +165,7 @@ func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 		if err == nil {
 			continue
 		}
-		if shared != nil || logged && err.Error() == cause.Error() {
+		if batchLog != nil || causeIsLogged && err.Error() == cause.Error() {
 			leases[i].openLog().Share(carrier.openLog())
 		}
 	}
@@ -183,7 +189,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		if ended, over := w.endIfCancelledOrOverdue(leases[i], cause); over {
 			return ended
 		}
-		if leases[i].Context().Err() != nil {
+		if leases[i].Context().Err() != nil { // the lease has ended already, so it cannot be failed
 			return w.lookUp(leases[i], cause)
 		}
 		return w.fail(leases[i], failkind.Crash(cause))

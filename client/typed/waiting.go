@@ -24,8 +24,9 @@ const (
 	largestPage      = 1000
 )
 
-// explainWait logs the text that reason returns, once the duration that waited returns has reached b.quietWait. It logs at most once
-// a minute, and skips an empty text. It does not use WorkOptions.OnError, because a wait is no error, and a program may stop at any error.
+// explainWait logs why a call waits, once the wait has lasted for b.quietWait. The function waited says how long it has lasted, and
+// the function reason words the cause. explainWait logs at most once a minute, and skips an empty text. It does not use
+// WorkOptions.OnError, because a wait is no error, and a program may stop at any error.
 func (b *Board) explainWait(ctx context.Context, waited func() time.Duration, reason func(context.Context) string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var explaining sync.WaitGroup
@@ -36,8 +37,8 @@ func (b *Board) explainWait(ctx context.Context, waited func() time.Duration, re
 				return
 			case <-time.After(pause):
 			}
-			pause = b.quietWait - waited()
-			if pause > 0 {
+			if quietLeft := b.quietWait - waited(); quietLeft > 0 {
+				pause = quietLeft
 				continue
 			}
 			pause = b.quietWait

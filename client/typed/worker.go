@@ -55,6 +55,7 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 			}
 		}
 	}
+	// The default of MaxAttempts depends on the board's settings, so read them first.
 	for opts.MaxAttempts == 0 && ctx.Err() == nil {
 		described, _, err := b.board.Describe(ctx, client.ReadOptions{})
 		// Only an outage is retried. Any other error is ignored here, because the first claim meets it too and reports it.

@@ -9,18 +9,22 @@ import (
 )
 
 // CountFeeders counts the feeders of the patterns in fed. A feeder is an unfinished item whose completion would make a trigger
-// post items into those patterns. An item that was posted to run after the patterns waits for their feeders too, and the count
-// follows the same rule. own is the key of that waiting item, or "". postedBefore is a place in the order of posting: a feeder
-// that stems from a post at or after that place counts as Later.
+// post items into those patterns.
+//
+// An item that was posted to run after the patterns waits for their feeders too. If the count is for such an item, own is its
+// key, and otherwise "". postedBefore is a place in the order of posting: a feeder that stems from a post at or after that place
+// counts as Later.
 func CountFeeders(b *state.Board, postedBefore uint64, own string, fed ...state.Pattern) (n lineage.FeederCounts) {
-	patterns, finder := b.FeederPatterns(fed...), newStuckFinder(b)
+	patterns := b.FeederPatterns(fed...) // where the feeders are
+	finder := newStuckFinder(b)          // finds what keeps a blocked item from ever running
 	if l := b.Lease(own); l.Pending() {
 		finder.own = l
 	}
-	// The items that triggers have yet to post for those patterns are awaited too.
+	// The feeders that triggers have yet to post are awaited too.
 	n.Awaited = b.OwedItems(patterns...)
+	isUnfinished := func(s boardpb.ItemStatus) bool { return isPending(s) || s == boardpb.ItemStatus_ITEM_STATUS_PARKED }
 	for i, p := range patterns {
-		b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return isPending(s) || s == boardpb.ItemStatus_ITEM_STATUS_PARKED }, func(l *boardpb.Lease) bool {
+		b.ItemsUnder(p, isUnfinished, func(l *boardpb.Lease) bool {
 			matches := func(p state.Pattern) bool { return p.Match(l.Key) }
 			switch {
 			// Skip a key that is no item, the waiting item itself, an item of fed, and one that an earlier pattern has counted.

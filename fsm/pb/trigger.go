@@ -9,7 +9,7 @@ func (e TriggerEvent) Word() string {
 
 // The default and the limit of the max_depth of a trigger.
 const (
-	DefaultTriggerDepth = 8 // triggers in a row, past which an item is posted as parked
+	DefaultTriggerDepth = 8 // after a longer chain of triggers, an item is posted as parked
 	MaxTriggerDepth     = 1000
 )
 
@@ -19,5 +19,7 @@ func (o *TriggerAdd) SwitchesSchedule() bool {
 	if s == nil || s.Paused == nil {
 		return false
 	}
-	return o.Post+s.Cron+s.Tz == "" && s.EveryMs == 0 && len(s.Value) == 0
+	setsNoTimes := s.Cron == "" && s.Tz == "" && s.EveryMs == 0
+	setsNoItem := o.Post == "" && len(s.Value) == 0
+	return setsNoTimes && setsNoItem
 }

@@ -21,10 +21,13 @@ func (x *Txn) Cursors(loop string, o *boardpb.FileWait) (spans []*boardpb.WatchC
 		if _, typed, _ := ParseWatched(pattern); !typed {
 			continue
 		}
-		after := o.AfterRev
-		if last := x.Cursor(loop, pattern); after == 0 && last != nil {
+		var after uint64
+		switch last := x.Cursor(loop, pattern); {
+		case o.AfterRev != 0: // the wait itself says where to begin
+			after = o.AfterRev
+		case last != nil:
 			after = last.ToRev
-		} else if after == 0 {
+		default:
 			after = x.openingRev(loop)
 		}
 		spans = append(spans, &boardpb.WatchCursor{Pattern: pattern, AfterRev: after, ToRev: x.Head()})
@@ -47,17 +50,21 @@ func (x *Txn) PutCursor(loop string, c *boardpb.WatchCursor) {
 	if l := x.Loop(loop); l == nil || l.State == boardpb.LoopState_LOOP_STATE_ENDED {
 		return
 	}
+	// The cursors are part of the loop's FileSeen record, the oldest first. The rest of that record stays as it is.
 	old := x.FileSeen(loop)
-	all := append(slices.DeleteFunc(slices.Clone(old.GetCursors()), func(o *boardpb.WatchCursor) bool { return o.Pattern == c.Pattern }), c)
+	others := slices.DeleteFunc(slices.Clone(old.GetCursors()), func(o *boardpb.WatchCursor) bool { return o.Pattern == c.Pattern })
+	cursors := append(others, c)
+	cursors = cursors[max(0, len(cursors)-maxCursors):]
+	const drop = false
 	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: old.GetEndedRev(),
-		Cursors: all[max(0, len(all)-maxCursors):], Parts: old.GetParts()}, false)
+		Cursors: cursors, Parts: old.GetParts()}, drop)
 }
 
 // openingRev is the rev of the last change before the millisecond in which a loop was opened, or 0
 // if the feed no longer reaches that far.
 func (x *Txn) openingRev(loop string) uint64 {
 	log, opened := &x.b.changes, x.Loop(loop).GetOpenedTMs()
-	first := log.seekOr(0, 0)
+	first := log.seekOr(0, 0) // the position of the oldest change that the feed still has
 	n := sort.Search(int(log.next-first), func(i int) bool { return log.at(first+uint64(i)).TMs >= opened })
 	if n == 0 {
 		return 0
@@ -70,8 +77,10 @@ func (x *Txn) openingRev(loop string) uint64 {
 func (x *Txn) ChangesIn(spans []*boardpb.WatchCursor, o *boardpb.FileWait, loop string) (refs []string, all bool) {
 	all = true
 	for _, span := range spans {
-		found, whole := x.Changes(&boardpb.FileWait{Watch: []string{span.Pattern}, Resume: o.AfterRev == 0}, loop, span.AfterRev, span.ToRev)
-		refs = append(refs, slices.DeleteFunc(found, func(ref string) bool { return slices.Contains(refs, ref) })...)
+		skipRead := o.AfterRev == 0 // with Resume, Changes leaves out what the loop has read since
+		found, whole := x.Changes(&boardpb.FileWait{Watch: []string{span.Pattern}, Resume: skipRead}, loop, span.AfterRev, span.ToRev)
+		unlisted := slices.DeleteFunc(found, func(ref string) bool { return slices.Contains(refs, ref) })
+		refs = append(refs, unlisted...)
 		all = all && whole
 	}
 	return refs[:min(len(refs), ListedFiles)], all && len(refs) <= ListedFiles

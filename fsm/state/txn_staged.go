@@ -8,9 +8,10 @@ type staged[V any] struct {
 	list []stagedChange[V]
 	find map[string]int // from a key to its index in list plus 1; filled once there are more than stagedList changes
 
-	lastKey   string          // the key that was last looked up in find, because an operation asks for the same key many times
+	// An operation asks for the same key many times, so these fields cache the last answers.
+	lastKey   string          // the key that was last looked up in find
 	lastPlace int             // what find has for lastKey
-	seen      stagedChange[V] // the last answer of orStored
+	seen      stagedChange[V] // the key and value that orStored has last returned, or put has last staged
 }
 
 type stagedChange[V any] struct {
@@ -86,5 +87,7 @@ func (c *staged[V]) reset() {
 	}
 	clear(c.find)
 	clear(c.list)
-	c.list, c.lastKey, c.seen = c.list[:0], "", stagedChange[V]{}
+	c.list = c.list[:0]
+	c.lastKey = ""
+	c.seen = stagedChange[V]{}
 }

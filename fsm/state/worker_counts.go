@@ -49,7 +49,8 @@ func (b *Board) ItemCounts(p Pattern, each func(*boardpb.ItemCounts)) {
 			each(v)
 		}
 		// Stop at the end of the keys with the prefix. A pattern without a star is one key, so stop at that key.
-		return strings.HasPrefix(key, prefix) && (!literal || key < p.text)
+		reachedOnlyKey := literal && key >= p.text
+		return strings.HasPrefix(key, prefix) && !reachedOnlyKey
 	})
 }
 
@@ -64,15 +65,18 @@ func CheckCount(c *boardpb.Count) string {
 	return ""
 }
 
+// counts checks that the board's records of counts are valid.
 func (s *soundness) counts() {
+	isBadName := func(name string) bool { return CheckCount(&boardpb.Count{Name: name}) != "" }
+	isBadValue := func(n float64) bool { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 }
+	isBadCount := func(c *boardpb.Count) bool { return CheckCount(c) != "" }
+	const mostAttempts = MaxPrevious + 2 // those that an item lists, its current one, and one row with the sums of older ones
 	countsTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemCounts]) bool {
 		v := r.newest()
-		sound := len(v.Names) <= boardpb.MaxCountNames && len(v.Attempts) <= MaxPrevious+2 &&
-			!slices.ContainsFunc(v.Names, func(name string) bool { return CheckCount(&boardpb.Count{Name: name}) != "" })
+		sound := len(v.Names) <= boardpb.MaxCountNames && len(v.Attempts) <= mostAttempts && !slices.ContainsFunc(v.Names, isBadName)
 		for _, a := range v.Attempts {
-			sound = sound && len(a.Values) <= len(v.Names) &&
-				!slices.ContainsFunc(a.Values, func(n float64) bool { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 })
-			sound = sound && !slices.ContainsFunc(a.Added, func(c *boardpb.Count) bool { return CheckCount(c) != "" })
+			sound = sound && len(a.Values) <= len(v.Names) && !slices.ContainsFunc(a.Values, isBadValue)
+			sound = sound && !slices.ContainsFunc(a.Added, isBadCount)
 		}
 		return s.must(sound, "the counts of %q are not valid", key)
 	})

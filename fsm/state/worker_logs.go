@@ -23,7 +23,9 @@ const (
 var logTable = new(plainTable[*boardpb.AttemptLog]) // constant: the table, indexed by key and generation
 
 func logID(key string, generation uint64) string {
-	return string(binary.BigEndian.AppendUint64(append(append(make([]byte, 0, 96), key...), 0), generation))
+	id := append(make([]byte, 0, 96), key...)
+	id = append(id, 0) // the end of the key
+	return string(binary.BigEndian.AppendUint64(id, generation))
 }
 
 // idOfLog returns the id of a record in logTable. Besides logs, that table holds records for the budgets: of attempts that their
@@ -106,7 +108,7 @@ func (b *board) closedLogMemory() int {
 	return b.logs.memory
 }
 
-// noteLogs records how much of their share the logs of a board take.
+// noteLogs records the memory of one board's logs in s.logging, and keeps the sum of all boards in s.logMemory.
 func (s *State) noteLogs(board string, memory int) {
 	if memory == 0 && s.logMemory == 0 {
 		return
@@ -121,13 +123,13 @@ func (s *State) noteLogs(board string, memory int) {
 // TrimLogs drops the oldest logs of all boards while they take more than their share.
 func (s *State) TrimLogs() {
 	for n := 0; n < logsPerTrim && s.logMemory > 0 && uint64(s.logMemory) > min(BudgetOf(s.cluster).Bytes/logShare, maxLogMemory); n++ {
-		var oldest, board, id string
+		var oldestAge, board, id string // of the oldest log so far
 		// The map's random order does no harm, because ties between ages are broken by the board's name.
 		for name := range s.logging {
 			age, first, _ := s.boards[name].logs.byAge.Min()
-			isOldest := board == "" || cmp.Or(strings.Compare(age, oldest), strings.Compare(name, board)) < 0
+			isOldest := board == "" || cmp.Or(strings.Compare(age, oldestAge), strings.Compare(name, board)) < 0
 			if !s.Paused(name) && isOldest {
-				oldest, board, id = age, name, first
+				oldestAge, board, id = age, name, first
 			}
 		}
 		if board == "" {
@@ -135,7 +137,7 @@ func (s *State) TrimLogs() {
 		}
 		x := s.BeginTxn(board, nil)
 		dropped, _ := lookup(x, logTable, id)
-		logTable.put(x, id, nil, true)
+		x.dropLogRecord(id)
 		// The record with the empty key has the time of the newest dropped log. It tells readers that a missing log may have been
 		// dropped.
 		x.PutAttemptLog(&boardpb.AttemptLog{WallMs: max(dropped.WallMs, x.AttemptLog("", 0).GetWallMs())})
@@ -168,6 +170,9 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 	logTable.put(x, idOfLog(v), v, false)
 }
 
+// dropLogRecord stages the removal of a record of logTable.
+func (x *Txn) dropLogRecord(id string) { logTable.put(x, id, nil, true) }
+
 // forgetAttempts runs when a lease changes from old to l, either of which may be nil. It drops the logs and notes of the attempts
 // that l no longer lists, and the counts and review of an item that is gone.
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
@@ -176,22 +181,23 @@ func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetSpentSteps(old, l)
 	x.forgetRepeatedStep(old, l)
 	forgetRetries(l)
-	// replaced says that the record was deleted, or that an item was posted to the key or removed from it. Otherwise an attempt
-	// can leave the lease's list only if that list is full.
+	// replaced says that the record was deleted, or that an item was posted to the key or removed from it.
 	replaced := l == nil || old.GetPosted() != l.Posted
+	// Unless the record was replaced, no attempt can have left a list that was not full.
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return
 	}
-	x.keepUnlisted(old, l, replaced && !isHeld(l))
-	if replaced && !isHeld(l) && x.ItemCounts(old.Key) != nil {
+	itemIsGone := replaced && !isHeld(l)
+	x.keepUnlisted(old, l, itemIsGone)
+	if itemIsGone && x.ItemCounts(old.Key) != nil {
 		countsTable.put(x, old.Key, nil, true)
 	}
 	if v := x.ItemReview(old.Key); v != nil {
-		x.trimReview(v, l, replaced && !isHeld(l))
+		x.trimReview(v, l, itemIsGone)
 	}
 	for _, p := range old.Previous {
 		if !listsAttempt(l, p.Generation) && x.AttemptLog(old.Key, p.Generation) != nil {
-			logTable.put(x, logID(old.Key, p.Generation), nil, true)
+			x.dropLogRecord(logID(old.Key, p.Generation))
 		}
 	}
 }
@@ -200,17 +206,19 @@ func listsAttempt(l *boardpb.Lease, generation uint64) bool {
 	return slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool { return p.Generation == generation })
 }
 
+// logs checks that the board's log records are valid.
 func (s *soundness) logs() {
 	logTable.on(s.b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
 		v := r.newest()
 		s.must(!slices.ContainsFunc(v.Unlisted.GetCounts(), func(c *boardpb.Count) bool { return CheckCount(c) != "" }), "the counts of %q are not valid", v.Key)
 		s.must(!slices.ContainsFunc(v.Lost.GetCharges(), isUnsoundCharge), "the estimates for %q are not valid", v.Key)
-		ends := map[bool]uint64{}
+		const stdout, stderr = true, false
+		ends := map[bool]uint64{} // for each of these two streams, where its latest piece ends
 		for _, piece := range v.Output {
 			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)
 			ends[piece.Stdout] = piece.Offset + uint64(len(piece.Data))
 		}
-		outputFits := ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces
+		outputFits := ends[stdout] <= v.StdoutBytes && ends[stderr] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces
 		hasSoundNames := CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == "")
 		return s.must(outputFits && within(v.RetryTMs, v.KeepsOutputTMs) && hasSoundNames, "the log of %q is not valid", v.Key)
 	})

@@ -14,7 +14,7 @@ import (
 // times. It must not keep a pointer to an entry, because the walk reuses the same Entry.
 type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
 
-// rank replaces the newest items that are not pinned with the most relevant ones.
+// rank replaces c.rest, the newest items that are not pinned, with the most relevant ones.
 func (p *plan) rank(b *state.Board, c *found) {
 	walks := 0
 	best, matches := p.ranker(func(each func(*boardpb.Entry) bool) {
@@ -24,11 +24,11 @@ func (p *plan) rank(b *state.Board, c *found) {
 			switch {
 			case pin >= 0: // a pinned entry is not ranked
 				return true
-			// The first walk always gets the values. With p.headers, later walks get the entries without them.
+			// Pass the entry with its value on the first walk, and on every walk unless p.headers is set.
 			case walks == 1 || !p.headers:
 				return each(cur.Peek(&e))
 			}
-			cur.PeekHeader(&e)
+			cur.PeekHeader(&e) // the entry without its value
 			return each(&e)
 		})
 	}, p.mostLines()+1)

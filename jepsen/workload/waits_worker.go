@@ -43,11 +43,12 @@ func (w *waitWorker) attempt(ctx context.Context, pattern string, job func(conte
 // runParent runs the job from the top, until it is suspended, loses an answer or ends.
 func (w *waitWorker) runParent(ctx context.Context, lease *client.Lease) {
 	number, _ := strconv.Atoi(string(lease.Value())) // the planner posts only numbers
-	f, me := family(number), attemptHolder{w.loop, lease.For()}
+	f := family(number)                              // the number decides which children the job posts, and how it waits for them
+	me := attemptHolder{w.loop, lease.For()}
 	// Ask for a sleep in the name of the item's earlier holder, as if that had only been paused. The board must refuse it.
 	earlier, _ := w.run.holders.Swap(lease.Key(), me)
 	if h, found := earlier.(attemptHolder); found && h.ref.Generation < lease.Generation() {
-		w.isOver(ctx, h, sleepOf("too-late"))
+		w.sendWait(ctx, h, sleepOf("too-late"))
 	}
 	post := &boardpb.Enqueue{Items: f.children(), Fence: me.ref, Children: true}
 	if w.sendAs(ctx, history.Post, me, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}}) == nil {
@@ -56,18 +57,19 @@ func (w *waitWorker) runParent(ctx context.Context, lease *client.Lease) {
 	if w.dice.IntN(3) == 0 { // some children then end before the wait begins
 		w.pause(ctx)
 	}
-	if !w.isOver(ctx, me, f.wait()) {
+	if !w.sendWait(ctx, me, f.wait()) {
 		return
 	}
 	rows := w.read(ctx, me.ref, f.pageSize())
 	if len(rows) < childrenPerParent {
 		return
 	}
+	// Retry a random child, but only once for each parent.
 	if _, already := w.run.retried.Swap(lease.Key(), true); !already {
 		child := rows[w.dice.IntN(childrenPerParent)]
 		w.retry(ctx, child.Key, child.Status)
 	}
-	if w.isOver(ctx, me, sleepOf("nap")) {
+	if w.sendWait(ctx, me, sleepOf("nap")) {
 		w.endParent(ctx, lease)
 	}
 }
@@ -95,7 +97,9 @@ func (w *waitWorker) runChild(ctx context.Context, lease *client.Lease) {
 	case terms.Parked:
 		w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) { return lease.Park(ctx, "it is bad") })
 	case terms.Cancelled:
-		w.sendAs(ctx, history.Cancel, attemptHolder{w.loop, lease.For()}, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
+		const withDependents = false
+		cancel := cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, withDependents)
+		w.sendAs(ctx, history.Cancel, attemptHolder{w.loop, lease.For()}, cancel)
 	default:
 		result, resultsKey := fmt.Appendf(nil, "%q", history.LeaseName(lease.Key(), lease.Generation())), ""
 		if w.dice.IntN(2) == 0 {
@@ -117,8 +121,8 @@ func (w *waitWorker) retry(ctx context.Context, key, status string) {
 	}
 }
 
-// isOver sends a wait, and tells whether the job may go on.
-func (w *waitWorker) isOver(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) bool {
+// sendWait sends a wait, and tells whether that is over already, so that the job may go on.
+func (w *waitWorker) sendWait(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) (isOver bool) {
 	wait.Key, wait.Generation = h.ref.Key, h.ref.Generation
 	res := w.sendAs(ctx, terms.Wait, h, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: wait}})
 	return res.GetField() == leaseinfo.FieldOver

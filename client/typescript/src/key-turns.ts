@@ -7,6 +7,7 @@ import { isTransient } from "./errors.js";
 const STANDSTILL_MS = 5000;
 
 interface Line {
+  /** For each caller who waits, the function that lets it go ahead. */
   waiting: Set<() => void>;
   standstill: NodeJS.Timeout;
 }
@@ -14,6 +15,7 @@ interface Line {
 type Turn = { line: Line; over: boolean };
 
 const lines = new Map<string, Line>();
+/** The turns that the callers of the running code have taken. */
 const outerTurns = new AsyncLocalStorage<Turn[]>();
 
 /** Runs `task` after the earlier tasks for that key. */
@@ -25,16 +27,16 @@ export async function inTurn<T>(key: string, signal: AbortSignal | undefined, ta
   const line = existing ?? openLine(key);
   if (existing) await waitIn(line, signal);
   const turn = { line, over: false };
-  let answered = true;
+  let inOutage = false;
   try {
     return await outerTurns.run([...outer, turn], task);
   } catch (error) {
-    answered = !isTransient(error); // In an outage, all who wait go ahead at once, or their timeouts would add up.
+    inOutage = isTransient(error); // In an outage, all who wait go ahead at once, or their timeouts would add up.
     throw error;
   } finally {
     turn.over = true;
     const [next] = line.waiting;
-    if (next && answered) {
+    if (next && !inOutage) {
       line.standstill.refresh();
       next();
     } else {

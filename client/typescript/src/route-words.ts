@@ -4,15 +4,17 @@
 /** Writes the code to suggest. `first` is the caller's first argument if that is a text, and otherwise empty. */
 type Code = (first: string, second: unknown) => string;
 
+/** Writes the caller's argument as a string literal, or the example if that argument is empty or no text. */
 const text = (given: unknown, example: string) => JSON.stringify(typeof given === "string" && given ? given : example);
 const get = (path: string, query = "") => `await board.request("GET", ${JSON.stringify(path)}${query && `, { query: { ${query} } }`})`;
 const post = (path: string, body: string) => `await board.request("POST", ${JSON.stringify(path)}, { body: { ${body} } })`;
 
 /** Writes the pattern of a queue's items. Without a queue it uses an example, so that a pasted change never covers the whole board. */
 const items = (queue: string) => JSON.stringify(queue.includes("*") ? queue : `${queue.replace(/\/$/, "") || "emails"}/**`);
+/** Writes the member `pattern` for a read. Without a queue it covers the whole board. */
 const pattern = (queue: string) => `pattern: ${items(queue || "**")}`;
 const isKey = (name: string) => /^[^*]+\/[^*/]+$/.test(name);
-/** Like `items`, but a final slash gets the placeholder ID. It may come from an empty variable, and must not select the whole queue. */
+/** Like `items`, but adds the placeholder ID after a final slash. Such a name may lack its id, so it must not select the whole queue. */
 const scope = (name: string) => (name.endsWith("/") ? JSON.stringify(`${name}ID`) : items(name));
 const selection = (name: string) => (isKey(name) || !name ? `key: ${text(name, "emails/1")}` : `pattern: ${scope(name)}`);
 const rule = (change: string) => (queue: string) => post("queues", `pattern: ${items(queue)}, ${change}`);

@@ -26,6 +26,7 @@ export function watch<T>(session: Session, patterns: string | readonly string[],
   session.holdWritesFor(firstPage);
   const events = feed.follow<T>(firstPage);
   const reader = () => refusing(generate(events), NOT_OFFERED, loopAdvice(patterns));
+  // The caller may loop over the watch at once, or await it first to be sure that it has begun.
   return awaitable(reader(), () => firstPage.then(reader));
 }
 
@@ -47,11 +48,12 @@ class Feed {
    */
   async open(): Promise<Answer> {
     const start = { after_rev: this.options.afterRev, cursor: this.options.cursor };
-    const page = await this.#read(start, 0).catch((error) => {
+    const noWait = 0; // A deadline in the past.
+    const page = await this.#read(start, noWait).catch((error) => {
       if (!hasCode(error, "forbidden", "bad_request")) throw error;
       // The token may reach only the key itself, or the key may be too long to have others below it.
       this.#asked = this.patterns.flatMap((pattern) => withKeysBelow(pattern).slice(0, 1));
-      return this.#read(start, 0);
+      return this.#read(start, noWait);
     });
     const unmatched = this.patterns.filter((pattern) => withKeysBelow(pattern).every((one) => page.unmatched?.includes(one)));
     if (unmatched.length) this.session.warn(`no namespace of the board matches ${unmatched.join(", ")} yet: check the watch's patterns`);
@@ -63,11 +65,13 @@ class Feed {
     try {
       let page = await firstPage;
       do {
+        // Each event gets a cursor of its own. That starts like the page's cursor, with the board's incarnation and a dash.
         const incarnation = page.cursor.slice(0, page.cursor.lastIndexOf("-") + 1);
         for (const event of page.events) {
           signal?.throwIfAborted();
           yield { ...event, cursor: `${incarnation}${event.rev}.${event.sub}` };
         }
+        // Poll until a page has events. If none has come within timeoutMs, the watch ends.
         const deadline = now() + timeoutMs;
         do page = await this.#read({ cursor: page.cursor }, deadline);
         while (!page.events.length && now() < deadline);

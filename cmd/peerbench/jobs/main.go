@@ -96,6 +96,7 @@ func run(ctx context.Context) error {
 	return nil
 }
 
+// sides lists the contestants: each client of this tree, and the same client of the earlier release if there is one.
 func (s settings) sides(steps string) (sides []*side) {
 	for _, name := range s.clients {
 		sides = append(sides, &side{name: name, steps: steps, programs: s.current})
@@ -106,6 +107,7 @@ func (s settings) sides(steps string) (sides []*side) {
 	return sides
 }
 
+// measure gives each side one turn in each round. A turn is one batch of jobs.
 func (s settings) measure(ctx context.Context, sides []*side, text prose) (err error) {
 	defer func() {
 		for _, one := range sides {
@@ -125,7 +127,7 @@ func (s settings) measure(ctx context.Context, sides []*side, text prose) (err e
 			if err != nil {
 				return fmt.Errorf("%s with %s steps: %w", one, one.steps, err)
 			}
-			if round > 0 {
+			if round > 0 { // round 0 only warms the processes up
 				one.costs = append(one.costs, spent)
 			}
 		}

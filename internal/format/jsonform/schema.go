@@ -33,7 +33,7 @@ type Schema struct {
 	FileWrites      uint32            `json:"file_writes" yaml:"file_writes"`
 	FileWindowMS    units.Millis      `json:"file_window_ms" yaml:"file_window_ms"`
 	MaxFileWaitMS   units.Millis      `json:"max_file_wait_ms" yaml:"max_file_wait_ms"`
-	AnyFileRate     uint32            `json:"any_file_rate" yaml:"any_file_rate"`
+	AnyFileRate     uint32            `json:"any_file_rate" yaml:"any_file_rate"` // 1 turns off the limit on how often members write files
 	KeepLogs        *bool             `json:"keep_logs" yaml:"-" doc:"Store what jobs print. If it is absent, a new board does, and an existing one stays as it is."`
 	Members         []string          `json:"members" yaml:"members"`
 	Namespaces      []schemaNamespace `json:"namespaces" yaml:"namespaces"`
@@ -101,9 +101,9 @@ func ParseSurfaces(words []string) (out []boardpb.Surface, err error) {
 	for _, word := range words {
 		found := false
 		for surface, name := range known {
-			found = name == word
-			if found {
+			if name == word {
 				out = append(out, surface)
+				found = true
 				break
 			}
 		}

@@ -10,7 +10,7 @@ import (
 // for anybody, with marks for what a worker must be able to do. A claimant is the name of a caller with the marks for
 // what that caller can do. The marks are control characters, which no name contains.
 
-// WithFiles ends the audience of an item that has files, and a claimant that can take files.
+// WithFiles is the mark at the end of an audience if the item has files, and at the end of a claimant if it can take files.
 const WithFiles = "\x01"
 
 // NoWorker is the audience of questions, which no claimant matches.
@@ -35,9 +35,11 @@ func Audience(l *boardpb.Lease) string {
 
 // InAudience tells whether a claimant may have the items of an audience.
 func InAudience(audience, claimant string) bool {
-	audience, unfit := CutDiskLimits(audience)
-	claimant, limits := CutDiskLimits(claimant)
-	if unfit&limits != 0 {
+	// Disk limits are bits for what a disk cannot store. An audience names the limits that its files cannot live with, and a
+	// claimant names those that its own disk has.
+	audience, unbearable := CutDiskLimits(audience)
+	claimant, ofDisk := CutDiskLimits(claimant)
+	if unbearable&ofDisk != 0 {
 		return false
 	}
 	assignee, hasFiles := strings.CutSuffix(audience, WithFiles)

@@ -9,7 +9,7 @@ import (
 // UsedAttempts counts the attempts since an item was posted or retried, with the one that runs.
 func UsedAttempts(l *boardpb.Lease) uint32 { return l.Attempts - min(l.EarlierAttempts, l.Attempts) }
 
-// AttemptsLeft is how many more attempts the limits of a claim and of a namespace allow, where 0 is no limit.
+// AttemptsLeft is how many more attempts the limits of a claim and of a namespace allow. A limit of 0 means no limit.
 // Failures on a worker with --retry-for count only against the namespace's limit.
 func AttemptsLeft(l *boardpb.Lease, ofClaim, ofNamespace uint32) uint32 {
 	left := func(limit, used uint32) uint32 {
@@ -19,5 +19,6 @@ func AttemptsLeft(l *boardpb.Lease, ofClaim, ofNamespace uint32) uint32 {
 		return limit - min(limit, used)
 	}
 	used := UsedAttempts(l)
-	return min(left(ofClaim, used-min(used, l.Retries.GetFailures())), left(ofNamespace, used))
+	usedOfClaim := used - min(used, l.Retries.GetFailures())
+	return min(left(ofClaim, usedOfClaim), left(ofNamespace, used))
 }

@@ -7,10 +7,10 @@ import "raftboard/internal/errors/mend"
 
 // A pathWord maps the first word of a wrong path to a route.
 type pathWord struct {
-	methods string // "" is any
-	words   string
+	methods string // the HTTP methods that the row is for, with spaces between them; "" is any
+	words   string // the wrong words, with spaces between them
 	route   string // "" if there is none
-	note    string
+	note    string // advice for the caller, or ""
 }
 
 const (
@@ -84,14 +84,15 @@ var pathWords = []pathWord{
 	{"", "health healthz readyz livez ping status cluster", "GET /v1/cluster", ""},
 }
 
-// pausedBy is a constant: the member paused of POST /queues, for the word of a guessed path.
+// pausedBy is a constant: it maps the word of a guessed path to the value for "paused" in the body of POST /queues.
 var pausedBy = map[string]string{"pause": "true", "resume": "false", "unpause": "false"}
 
-// A subject is what a route works on. The rest of a guessed path goes there.
+// A subject is the parameter or body member that names what a route works on. It gets the rest of a guessed path, such as a/b
+// in /get/a/b.
 type subject struct {
 	name    string
-	example string // stands in if the caller names none; "" if the route needs none
-	verb    mend.Verb
+	example string    // stands in if the caller names none; "" if the route needs none
+	verb    mend.Verb // what the route does with the subject; "" if package mend has no verb for that
 }
 
 // subjects is a constant: the subjects of each route. Where a route has several, the first is the usual one.

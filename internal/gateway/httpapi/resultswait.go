@@ -11,7 +11,8 @@ import (
 	"raftboard/internal/format/triggertext"
 )
 
-// awaitResults waits until nothing more can happen to the items of a pattern, and returns the members that say how they have ended.
+// awaitResults waits until nothing more can happen to the items of a pattern, and returns the JSON members that say how they have
+// ended. If ms is nil, the caller does not want to wait, and there are no members.
 func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, error) {
 	wait, err := waitTime(ms, 0)
 	if err != nil || ms == nil {
@@ -36,9 +37,11 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 			message = pattern + " will get more items"
 		}
 		hint := "ask again to wait longer, or leave out wait_ms for the results so far"
-		if queue.Owed > 0 {
+		if queue.Owed > 0 { // triggers have items to post, but the board has no room for them
 			hint = "make room with POST /purge, or raise max_board_bytes; then " + hint
 		}
+		// Feeders are other items whose completion will make a trigger post into this pattern. The field tells the code that
+		// chooses advice that the queue is not at a standstill.
 		field := ""
 		if queue.Feeders.GetAwaited() > 0 {
 			field = "feeders"

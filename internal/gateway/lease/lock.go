@@ -54,6 +54,7 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 		return nil, res, nil
 	}
 	h := &LockHandle{Incarnation: who.board().Incarnation(), Loop: res.Locks[0].Loop, Generation: res.Generation, Count: len(res.Locks)}
+	// A loop that outlasts this request may hold other locks too, so the handle must say exactly which ones it stands for.
 	if who.Loop != "" || who.Agent != "" {
 		for _, lock := range res.Locks {
 			h.pathHashes = append(h.pathHashes, pathHash(boardpb.LockKey(lock.Path), lock.Generation)...)
@@ -75,7 +76,9 @@ func (c *claim) acceptLocks(ctx context.Context, res *boardpb.Result) error {
 	if err != nil {
 		return err
 	}
-	res.Ended, res.ExpiresInMs = append(res.Ended, ended...), res.Locks[0].ExpiresInMs
+	res.Ended = append(res.Ended, ended...)
+	// The grant expires with its earliest lock.
+	res.ExpiresInMs = res.Locks[0].ExpiresInMs
 	for _, lock := range res.Locks {
 		res.ExpiresInMs = min(res.ExpiresInMs, lock.ExpiresInMs)
 	}
@@ -91,7 +94,7 @@ func (c *claim) giveBackLocks(ctx context.Context, granted *boardpb.Result) {
 	for _, lock := range granted.Locks {
 		op := &boardpb.Release{Key: boardpb.LockKey(lock.Path), Generation: lock.Generation, Refund: true}
 		if _, err := c.send(inprocess.Patient(ctx), c.loop, "", &boardpb.Command{Op: &boardpb.Command_Release{Release: op}}); errors.Is(err, client.ErrUnavailable) {
-			return // the locks run out
+			return // the remaining locks will expire by themselves
 		}
 	}
 }
@@ -123,7 +126,7 @@ func (ls *Loops) ReleaseLock(ctx context.Context, who Caller, h LockHandle, path
 		for _, lock := range locks {
 			paths = append(paths, lock.Path)
 		}
-		who.Key = ""
+		who.Key = "" // the idempotency key
 	}
 	return ls.Do(ctx, who, h.inLoop(), unlock(&boardpb.UnlockPaths{Paths: workpath.Spellings(paths, workpath.PerCommand), Generation: h.Generation}))
 }
@@ -134,14 +137,15 @@ func heldLocks(ctx context.Context, b *client.Board, h LockHandle) (locks []*boa
 	if loopGone(err) {
 		return nil, nil
 	}
-	left := map[string]int64{}
+	// A lock for an item expires with that item's lease, so first note the time that each lease has left.
+	msLeft := map[string]int64{}
 	for _, l := range status.GetLeases() {
-		left[l.Key] = max(0, l.ExpiresTMs-read.TMs)
+		msLeft[l.Key] = max(0, l.ExpiresTMs-read.TMs)
 	}
 	for _, l := range status.GetLeases() {
 		if path, _ := boardpb.LockPath(l.Key); h.Names(l.Key, l.Generation) {
 			locks = append(locks, &boardpb.PathLock{Path: path, Holder: l.Owner, Loop: l.Loop, Generation: l.Generation, Item: l.LockFor,
-				SinceWallMs: l.AcquiredWallMs, ExpiresInMs: left[cmp.Or(l.LockFor, l.Key)], DurationMs: l.DurationMs})
+				SinceWallMs: l.AcquiredWallMs, ExpiresInMs: msLeft[cmp.Or(l.LockFor, l.Key)], DurationMs: l.DurationMs})
 		}
 	}
 	return locks, err

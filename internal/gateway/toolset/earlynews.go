@@ -45,16 +45,19 @@ func noEarlyNews(context.Context) *newsRead { return nil }
 // nearly always waits.
 func (a *Agent) startNewsFor(ctx context.Context, name string, input []byte) (_ earlyNews, stop func()) {
 	mayEndLeases := name == "bb_steer" || name == "phase_settle"
+	// A call of bb_claim gets the early read even if it asks to wait.
 	if mayEndLeases || name != "bb_claim" && Waits(name, input) {
 		return noEarlyNews, func() {}
 	}
 	// These tools can make news untrue: they can take an item that was sent back, or write over a change of the plan.
-	return a.startNews(ctx, slices.Contains([]string{"bb_claim", "bb_finish", "bb_write", "bb_append"}, name))
+	mayOutdate := slices.Contains([]string{"bb_claim", "bb_finish", "bb_write", "bb_append"}, name)
+	return a.startNews(ctx, mayOutdate)
 }
 
 // startNews begins the read. mayOutdate says that the call can make fresh news untrue.
 func (a *Agent) startNews(ctx context.Context, mayOutdate bool) (_ earlyNews, stop func()) {
 	// Do not read early outside a bridge, or in a bridge's first call, which has yet to open the agent's loop (its session).
+	// In both cases, there is no position yet up to which the news has been read.
 	if a.Listener.positions().AfterRev == nil {
 		return noEarlyNews, func() {}
 	}
@@ -66,17 +69,18 @@ func (a *Agent) startNews(ctx context.Context, mayOutdate bool) (_ earlyNews, st
 		expires = time.Now().Add(2*time.Since(began) + earlyNewsSlack) // enough for a call of three round trips
 		return read
 	})
-	return func(ctx context.Context) *newsRead {
-		defer context.AfterFunc(ctx, cancel)()
-		// The read is dropped if it failed or may be out of date, or if the inbox or the loop has changed
-		// since.
+	await := func(ctx context.Context) *newsRead {
+		defer context.AfterFunc(ctx, cancel)() // if ctx ends during the wait, end the read too
+		// Each empty case drops the read.
 		switch read := wait(); {
-		case read == nil, time.Now().After(expires), mayOutdate && read.answer.Fresh:
-		case read.opts.AfterMessage != a.Listener.positions().AfterMessage: // each read of the inbox replaces the pointer
-		case read.opts.Loop != "" && read.opts.Loop != a.loopID(ctx):
+		case read == nil, time.Now().After(expires): // it failed, or is too old
+		case mayOutdate && read.answer.Fresh: // it has news, which the call may have made untrue
+		case read.opts.AfterMessage != a.Listener.positions().AfterMessage: // the inbox was read since, which replaces this pointer
+		case read.opts.Loop != "" && read.opts.Loop != a.loopID(ctx): // the agent has another loop now
 		default:
 			return read
 		}
 		return nil
-	}, func() { cancel(); wait() }
+	}
+	return await, func() { cancel(); wait() }
 }

@@ -38,7 +38,8 @@ func define[In any](name string, effect Effect, description string, required int
 		if p.about != "" {
 			p.schema = strings.TrimSuffix(p.schema, "}") + `,"description":` + string(jsonString(p.about)) + "}"
 		}
-		names, properties = append(names, `"`+p.name+`"`), append(properties, `"`+p.name+`":`+p.schema)
+		names = append(names, `"`+p.name+`"`)
+		properties = append(properties, `"`+p.name+`":`+p.schema)
 	}
 	text := []byte(`{"type":"object","properties":{` + strings.Join(properties, ",") +
 		`},"required":[` + strings.Join(names[:required], ",") + `],"additionalProperties":false}`)
@@ -56,7 +57,7 @@ type seconds float64
 
 func (s seconds) millis() int64 { return int64(math.Ceil(float64(s) * 1000)) }
 
-// orDefault returns nil for a time that was left out.
+// orDefault returns the time in milliseconds. For a time that was left out it returns nil, which asks for the default.
 func (s seconds) orDefault() *int64 {
 	if s == 0 {
 		return nil

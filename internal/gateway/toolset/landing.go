@@ -17,7 +17,7 @@ import (
 // model.
 
 // landingLines returns the lines that go below an item or an attempt, or "" for nil. The caller
-// marks them as quoted text. The larger room is, in bytes, the more files the lines name.
+// marks them as quoted text. The argument room is a number of bytes, and decides how many files the lines name.
 func landingLines(l *wirepb.Landing, room int) string {
 	if l == nil {
 		return ""
@@ -60,7 +60,7 @@ func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
 
 // hasOffered tells whether a held item has offered its changes, and only waits for its agent to
-// stop. Without a landing in the row it does not ask, so it never sends the query to a node that is too old for it.
+// stop. It asks the board only if the row has a landing, which shows that the node is new enough for the query.
 func (a *Agent) hasOffered(ctx context.Context, row *wirepb.LeaseRow) (bool, error) {
 	if row.Landing == nil {
 		return false, nil

@@ -44,12 +44,16 @@ func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectR
 		if err != nil {
 			return err
 		}
-		parent, whose := cited.GetRow().GetMessage(), ""
-		switch own := loop != "" && parent.GetLoop() == loop; {
+		parent := cited.GetRow().GetMessage()
+		sentByOwnLoop := loop != "" && parent.GetLoop() == loop
 		// A worker runs one agent after another in the same loop. So for a worker's agent, a message that was
-		// sent during the work on an item may come from an earlier agent, and is quoted all the same.
-		case own && (a.Item == nil || parent.FromItem == nil):
+		// sent during the work on an item may come from an earlier agent.
+		mayBeOfEarlierAgent := a.Item != nil && parent.GetFromItem() != nil
+		if sentByOwnLoop && !mayBeOfEarlierAgent {
 			return nil
+		}
+		whose := ""
+		switch {
 		case parent.GetFromItem() != nil:
 			whose = ", which was sent during the work on " + parent.FromItem.Key
 		case loop != "":

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// Uncertified returns those hosts in addresses that no answering node has in its certificate. It dials only nodes, because the
-// addresses may work only from elsewhere. The error is ErrUnreachable if no node showed a certificate.
+// Uncertified returns those hosts in addresses that no answering node has in its certificate. It dials the nodes, but never
+// the addresses, because those may work only from elsewhere. The error is ErrUnreachable if no node showed a certificate.
 func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (hosts []string, err error) {
 	dial = dial.orOfClient()
 	for _, addr := range addresses {
@@ -25,14 +25,15 @@ func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (h
 	for _, addr := range nodes {
 		go func() { shown <- certificateAt(ctx, addr, dial) }()
 	}
-	err = ErrUnreachable
+	answered := false
 	for i := 0; i < len(nodes) && len(hosts) > 0; i++ {
 		if cert := <-shown; cert != nil {
-			hosts, err = slices.DeleteFunc(hosts, func(host string) bool { return cert.VerifyHostname(host) == nil }), nil
+			answered = true
+			hosts = slices.DeleteFunc(hosts, func(host string) bool { return cert.VerifyHostname(host) == nil })
 		}
 	}
-	if err != nil {
-		return nil, err
+	if !answered {
+		return nil, ErrUnreachable
 	}
 	return hosts, nil
 }
@@ -40,6 +41,7 @@ func Uncertified(ctx context.Context, addresses, nodes []string, dial Dialer) (h
 // certificateAt is nil if no node answers. It verifies nothing, because it sends no secret and only a warning depends on it.
 func certificateAt(ctx context.Context, addr string, dial Dialer) *x509.Certificate {
 	var shown atomic.Pointer[x509.Certificate]
+	// Only the TLS handshake of this call matters, in which the callback gets the certificate.
 	_, _ = authorities(ctx, addr, dial, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			shown.Store(s.PeerCertificates[0])

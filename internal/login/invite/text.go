@@ -147,8 +147,8 @@ func wrongBeginning(text string, want Kind) error {
 // at least 16 characters, so that an ordinary word does not match.
 const nextPiece = `(?:(?:\s|\\[nrt])+[\w-]{16,})`
 
-// secrets is a constant: strings and tokens, and any run of base64 too long for a name, which may
-// be a string without its beginning.
+// secrets is a constant: it matches invitation strings and tokens, and captures their prefix. It also matches any run of base64
+// that is too long for a name, because that may be an invitation string without its beginning.
 var secrets = lazyregexp.New(`(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)(?:[\w-]*` + nextPiece + `+|[\w-]{8,})|[\w-]{100,}`)
 
 // Redact hides the strings and tokens in a message.
@@ -165,13 +165,14 @@ func Redact(message string) string {
 // looksRandom tells base64 apart from a long key or a digest, which a message should keep. In base64, capitals and small letters
 // each make up at least a fifth of the text.
 func looksRandom(text string) bool {
-	share := func(is func(rune) bool) bool {
-		return len(strings.Map(func(r rune) rune {
-			if is(r) {
+	makeUpAFifth := func(isOfClass func(rune) bool) bool {
+		ofClass := strings.Map(func(r rune) rune {
+			if isOfClass(r) {
 				return r
 			}
 			return -1
-		}, text)) >= len(text)/5
+		}, text)
+		return len(ofClass) >= len(text)/5
 	}
-	return share(unicode.IsUpper) && share(unicode.IsLower)
+	return makeUpAFifth(unicode.IsUpper) && makeUpAFifth(unicode.IsLower)
 }

@@ -109,7 +109,7 @@ func CPUTime() (spent time.Duration) {
 	var created, ended, kernel, user windows.Filetime
 	_ = windows.GetProcessTimes(windows.CurrentProcess(), &created, &ended, &kernel, &user)
 	for _, t := range []windows.Filetime{kernel, user} {
-		spent += time.Duration(int64(t.HighDateTime)<<32|int64(t.LowDateTime)) * 100
+		spent += time.Duration(int64(t.HighDateTime)<<32|int64(t.LowDateTime)) * 100 // a Filetime counts in units of 100 ns
 	}
 	return spent
 }

@@ -16,25 +16,28 @@ func Names(dir, path string) []string {
 	if fromTop, is := RepeatsDir(dir, path); is {
 		path = fromTop
 	}
-	names, full := []string{Resolve(dir, path)}, absolute(dir, path)
+	first := Resolve(dir, path)
+	// The second name comes from following links, and has the letter case that the disk has.
+	followed, full := path, absolute(dir, path)
 	if target := targetOf(full); target != full {
-		path = target
+		followed = target
 	}
-	top, name := resolve(dir, path)
+	top, second := resolve(dir, followed)
 	if top != "" {
-		name = diskname.AsOnDisk(top, name)
+		second = diskname.AsOnDisk(top, second)
 	}
-	return slices.Compact(append(names, name))
+	return slices.Compact([]string{first, second})
 }
 
 // WithTargets takes paths that are relative to the top of the working directory's Git tree. For each link among them, it adds the
-// link's target, if that lies in the same tree. If one command has no room for both, the targets take the place of the links.
+// link's target, if that lies in the same tree. If that makes more paths than one command can take, the targets replace the links.
 func WithTargets(paths []string) []string {
 	top, found := topFor("")
 	if !found {
 		return paths
 	}
-	all, followed := slices.Clone(paths), slices.Clone(paths)
+	all := slices.Clone(paths)      // the paths, and then the targets
+	followed := slices.Clone(paths) // the paths, with each link replaced by its target
 	for i, path := range paths {
 		if !filepath.IsLocal(path) {
 			continue
@@ -44,8 +47,10 @@ func WithTargets(paths []string) []string {
 		if !inTree {
 			continue
 		}
-		if name = diskname.AsOnDisk(top, name); filepath.Join(top, name) != full && !slices.Contains(all, name) {
-			all, followed[i] = append(all, name), name
+		name = diskname.AsOnDisk(top, name)
+		if filepath.Join(top, name) != full && !slices.Contains(all, name) {
+			all = append(all, name)
+			followed[i] = name
 		}
 	}
 	if len(all) > PerCommand {

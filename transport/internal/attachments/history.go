@@ -58,7 +58,8 @@ func (m historyMark) isPastOf(view *state.View) bool {
 	if m.Forked {
 		return false
 	}
-	all, ended := view.Cluster().Leaderships, view.T()
+	all := view.Cluster().Leaderships
+	ended := view.T() // the board time at which the leadership l ended, or the present for the newest
 	for _, l := range slices.Backward(all) {
 		if leadershipOf(l) == m.Lead {
 			return m.TMs <= ended
@@ -74,7 +75,7 @@ type history struct {
 	forked            atomic.Bool
 	lead              leadership // of this node, when it last read the mark
 	readAt, writtenAt time.Time
-	waitUntil         time.Time
+	waitUntil         time.Time // no file is deleted until the mark has been read at or after this time
 }
 
 func (s *Service) historyName() string { return path.Join(s.clusterID(), "history") }
@@ -82,7 +83,7 @@ func (s *Service) historyName() string { return path.Join(s.clusterID(), "histor
 func (s *Service) getMark(ctx context.Context) (mark historyMark, _ error) {
 	text, err := s.Store.Get(ctx, s.historyName())
 	if err == nil && json.Unmarshal(text, &mark) != nil {
-		mark.Forked = true // a damaged mark may have said so
+		mark.Forked = true // a damaged mark may have been an objection, so treat it as one
 	}
 	return mark, err
 }
@@ -128,11 +129,11 @@ func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bo
 	h.forked.Store(false)
 	// Write the mark at once for a new leadership, and only now and then if just the board time has advanced.
 	if found.Lead != own.Lead || found != own && time.Since(h.writtenAt) >= rewriteEvery {
-		// A failure must not stop the deletions, because only they make room in a full store. The probe reports it.
+		// A failure must not stop the deletions, because only they make room in a full store.
 		if s.putMark(ctx, own) == nil {
 			h.writtenAt = time.Now()
 		} else {
-			s.RenewProof(0)
+			s.RenewProof(0) // make the next probe of the store try a write, so that it reports the failure
 		}
 	}
 	return true, nil

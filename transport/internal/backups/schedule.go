@@ -52,7 +52,7 @@ type Schedule struct {
 
 	BesideData bool // Dir is on the volume of the node's data
 
-	owner    string
+	owner    string  // stands for this node and its cluster
 	saved    *uint64 // the size of the state at the last backup that this process took
 	failures atomic.Uint64
 
@@ -129,6 +129,7 @@ func (s *Schedule) findNewest(ctx context.Context, src Source) {
 	defer s.busy(src.StateBytes())()
 	_ = os.Remove(s.tempPath()) // a crash left it; the next backup reports it if it stays
 	files, _ := s.list(ctx)     // the next backup, which is then due, reports a fault of the directory
+	// Skip the files that fail the check, for which examine returns nil.
 	for len(files) > 0 && s.examine(ctx, files[0].name, verify) == nil {
 		files = files[1:]
 	}
@@ -147,13 +148,14 @@ func (s *Schedule) findNewest(ctx context.Context, src Source) {
 // awaitDue returns when the next backup is due, or false when ctx ends. It follows both clocks, because the wall clock
 // can jump back, and the monotonic clock stands still while the machine sleeps.
 func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
-	latest := time.Now().Add(s.Every - src.Wall().Sub(s.newest.taken))
+	monotonicDue := time.Now().Add(s.Every - src.Wall().Sub(s.newest.taken))
 	for s.newest.name != "" {
 		age := src.Wall().Sub(s.newest.taken)
-		left := min(s.Every-age, time.Until(latest))
+		left := min(s.Every-age, time.Until(monotonicDue))
 		if age < 0 || left <= 0 || concurrent.Sleep(ctx, min(left, lookEvery)) != nil {
 			break
 		}
+		// Somebody may have deleted the newest file meanwhile.
 		done := s.busy(0)
 		_, err := os.Stat(s.path(s.newest.name))
 		done()
@@ -170,20 +172,20 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 // outgrown tells whether to take a backup early, because the state has more than doubled since the last one. That happens after
 // the first writes to a new cluster, or after a restore. It is false if the early backup would push out an old one.
 func (s *Schedule) outgrown(src Source) bool {
-	return s.saved != nil && src.StateBytes() > *s.saved*2 && s.files < s.Keep
+	return s.saved != nil && src.StateBytes() > 2*(*s.saved) && s.files < s.Keep
 }
 
 // awaitMajority returns when the node has every acknowledged write, or false when ctx ends.
 func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.Time) bool {
-	before := s.failure
+	failureBefore := s.failure // it comes back after an outage, so that the outage's warning does not stay
 	for ctx.Err() == nil {
 		err := src.CatchUp(ctx)
 		if err == nil {
-			s.update(func() { s.failure = before }) // the warning must not outlast the outage
+			s.update(func() { s.failure = failureBefore })
 			return true
 		}
 		if errors.Is(err, ErrBehind) {
-			s.update(func() { s.failure = before })
+			s.update(func() { s.failure = failureBefore })
 		} else if ctx.Err() == nil && time.Since(started) > startGrace {
 			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back, or let it catch up if they are running", err))
 		}
@@ -216,7 +218,11 @@ func (s *Schedule) retain(newest file, older []file) {
 	if kept := min(s.Keep-1, len(older)); kept > 0 {
 		oldest = older[kept-1]
 	}
-	s.update(func() { s.newest, s.oldest, s.files, s.failure = newest, oldest, remain+1, "" })
+	s.update(func() {
+		s.newest, s.oldest = newest, oldest
+		s.files = remain + 1 // the older files that remain, and the newest
+		s.failure = ""
+	})
 	if err != nil {
 		s.failed(fmt.Errorf("its file is whole, but an old one cannot be removed: %w; delete that one yourself", err))
 	}

@@ -16,7 +16,7 @@ import (
 // log, and reads that wait together for the leader's confirmation.
 //
 // The stream's main loop starts them. Other goroutines put the answers into answered, and wake that loop once for all that came
-// together. Only the fields below mu and the answer of each call are shared; the loop owns the rest.
+// together. The mutex guards the fields that follow it, and the answer of each call. Only the loop changes the rest.
 type asyncCalls struct {
 	pending map[uint64]*asyncCall
 	wake    chan struct{} // signals that there are answers
@@ -171,7 +171,7 @@ func (calls *asyncCalls) giveUp(id uint64, cause error) {
 	a.Wake()
 }
 
-// extend moves the deadline of each command to at least a second from now.
+// extend moves the deadline of each command to at least a second from now. It is for a slow link that is still making progress.
 func (calls *asyncCalls) extend() {
 	least := time.Now().Add(time.Second)
 	for _, a := range calls.pending {

@@ -33,13 +33,8 @@ func (m *Local) Roster() *Roster {
 // UpdateRoster replaces the roster if a node has joined, left or moved. Only one goroutine may call it.
 func (m *Local) UpdateRoster(view *state.View) {
 	old, nodes := m.Roster(), view.Cluster().Nodes
-	if old.HTTP != nil && slices.EqualFunc(old.nodes, nodes, func(a, b *boardpb.Node) bool {
-		if a == b {
-			return true
-		}
-		sameAddresses := a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl
-		return a.Id == b.Id && sameAddresses && a.Removed == b.Removed
-	}) {
+	isPlaceholder := old.HTTP == nil // the empty roster that the method Roster makes before the first update
+	if !isPlaceholder && slices.EqualFunc(old.nodes, nodes, sameInRoster) {
 		return
 	}
 	list := &wirepb.MembersResponse{NodeId: m.Self.Id, Applied: view.Applied()}
@@ -53,6 +48,15 @@ func (m *Local) UpdateRoster(view *state.View) {
 	next.HTTP = m.httpMembers(next)
 	m.roster.Store(next)
 	close(old.Outdated)
+}
+
+// sameInRoster tells whether two records of a node agree in all that a roster shows.
+func sameInRoster(a, b *boardpb.Node) bool {
+	if a == b {
+		return true
+	}
+	sameAddresses := a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl
+	return a.Id == b.Id && sameAddresses && a.Removed == b.Removed
 }
 
 func (m *Local) httpMembers(r *Roster) *inprocess.Members {

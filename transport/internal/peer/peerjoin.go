@@ -32,7 +32,7 @@ type Handler struct {
 	enlist *Enlistment
 }
 
-// Handler returns the answering side of the enlistment.
+// Handler returns the answering side of the enlistment, which is how this node finds or founds its cluster.
 func (e *Enlistment) Handler() *Handler { return &Handler{member: e.member, enlist: e} }
 
 // CheckCaller refuses a call that does not come from another node of this cluster. Otherwise it returns the local Raft node.
@@ -69,9 +69,9 @@ func (f *Handler) Hello(ctx context.Context, request *wirepb.HelloRequest) (*wir
 
 func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloRequest) *wirepb.HelloResponse {
 	ours, caller := e.ClusterID(), request.GetNode()
-	_, intent, err := e.dir.Intent()
+	_, hasIntent, err := e.dir.Intent() // an intent is the plan of a new cluster, which this node has accepted
 	answer := &wirepb.HelloResponse{ClusterId: ours, Node: e.self, Timing: timingOf(e.cfg.Timing),
-		Fresh: ours == "", HasIntent: err == nil && intent}
+		Fresh: ours == "", HasIntent: err == nil && hasIntent}
 	switch {
 	case caller.GetId() == "" || caller.GetName() == "":
 		answer.Refused = "a hello needs the id and the name of who calls"
@@ -94,11 +94,11 @@ func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloReque
 	}
 	switch {
 	case caller.Id == e.self.Id: // --join may list this node too
-	case ours == "" && request.ClusterId == "":
+	case ours == "" && request.ClusterId == "": // both nodes are fresh
 		if sameTiming(request.Timing, e.cfg.Timing) {
 			e.noteFreshNode(caller, request.Seen)
 		}
-	case ours != "" && request.ClusterId == ours && e.member.NodeByID(caller.Id) != nil:
+	case ours != "" && request.ClusterId == ours && e.member.NodeByID(caller.Id) != nil: // both are members of one cluster
 		e.book.learn(caller)
 		e.Links.noteGreeting(caller.Id, request.Timing)
 		e.greeted(caller.Id)
@@ -262,7 +262,8 @@ func (e *Enlistment) admit(ctx context.Context, n func() *node.Node) func(*wirep
 // --join and of the address book, and sends one Join, which for a member only updates its record. It returns when the record is
 // right. It fails if the cluster has removed or replaced this node, because no other node would ever call this one again.
 func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
-	defer e.HangUp(false)
+	const forGood = false
+	defer e.HangUp(forGood)
 	for {
 		addrs := e.targets(ctx)
 		for _, known := range e.book.all() {
@@ -270,7 +271,8 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 				addrs = append(addrs, known.GrpcAddr)
 			}
 		}
-		answers, _ := e.greetAll(ctx, addrs) // a running member does not stop for a rival, because it was here first
+		// Ignore the report of a rival. A running member does not stop for one, because it was here first.
+		answers, _ := e.greetAll(ctx, addrs)
 		for _, a := range answers {
 			e.noteAnswer(a)
 		}

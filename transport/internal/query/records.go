@@ -20,8 +20,8 @@ type record struct {
 	replaced bool // the entry was appended to a key that has been set since
 	current  bool // the entry is part of its key's present value
 
-	// A walk reads only the header of an entry, which lacks the value. The method whole then reads the value from among, at the
-	// index place.
+	// A walk reads only the header of an entry, which lacks the value. These two fields say where the method whole finds the value:
+	// in which list of entries, and at which index.
 	among state.Entries
 	place int
 }
@@ -49,8 +49,9 @@ func (s *records) isEverything() bool { return s.pattern.String() == "**" }
 
 func (s *records) hasKey(key string) bool { return s.pattern.Match(key) && s.b.Scope().Reaches(key) }
 
+// has tells whether the search covers a surface, which is a part of the board such as its keys, its messages or its files.
 func (s *records) has(surface boardpb.Surface) bool {
-	if board.Has(s.b.Settings(), surface) != nil {
+	if turnedOff := board.Has(s.b.Settings(), surface) != nil; turnedOff {
 		return false
 	}
 	if surface == boardpb.Surface_SURFACE_KV {
@@ -60,11 +61,15 @@ func (s *records) has(surface boardpb.Surface) bool {
 	return !s.keysOnly && s.isEverything() && s.b.Scope() == nil
 }
 
+// walk visits the records, beginning at the key from, until each returns false.
 func (s *records) walk(from string, each func(record) bool) {
-	more, prefix, e := true, s.pattern.Prefix(), new(boardpb.Entry)
+	more := true
+	prefix := s.pattern.Prefix()
+	e := new(boardpb.Entry) // reused for every entry
 	if s.has(boardpb.Surface_SURFACE_KV) {
 		s.b.Keys(max(prefix, from), func(key string, k *state.Key) bool {
-			more = !s.hasKey(key) || !k.Live() || s.walkKey(key, k, e, each)
+			isLeftOut := !s.hasKey(key) || !k.Live()
+			more = isLeftOut || s.walkKey(key, k, e, each)
 			return more && strings.HasPrefix(key, prefix)
 		})
 	}
@@ -81,7 +86,9 @@ func (s *records) walk(from string, each func(record) bool) {
 	}
 	if s.has(boardpb.Surface_SURFACE_FILE) {
 		for _, f := range s.b.Files() {
-			more = more && (f.Deleted || each(record{file: f}))
+			if more && !f.Deleted {
+				more = each(record{file: f})
+			}
 		}
 	}
 }
@@ -115,19 +122,20 @@ func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Ent
 		return each(r, searched)
 	}
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
-	older := versions.Len() - k.Items(space).Len()
+	firstCurrent := versions.Len() - k.Items(space).Len()
 	more = true
 	if from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
 		spared := s.b.SparedVersions(key, k.NewestVersion())
 		for i := 0; more && i < spared.Len(); i++ {
-			more = visit(spared, i, false)
+			const current = false
+			more = visit(spared, i, current)
 		}
 	}
 	for i := versions.Find(from); more && i < versions.Len(); i++ {
 		if i%prefetched == 0 {
 			versions.Slice(i, min(i+prefetched, versions.Len())).Prefetch()
 		}
-		more = visit(versions, i, i >= older)
+		more = visit(versions, i, i >= firstCurrent)
 	}
 	return more
 }
@@ -145,13 +153,14 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || !s.isCurrent(cause) {
 		return false
 	}
-	saysMore, _ := s.b.Copied(e)
-	return !saysMore
+	hasReason, _ := s.b.Copied(e) // an input with the reason of the event says more than its cause
+	return !hasReason
 }
 
+// isCurrent tells whether a version is part of its key's present value.
 func (s *records) isCurrent(ref state.Ref) bool {
 	items := s.b.Key(ref.Key).Items(s.b.Schema().Find(ref.Key))
-	return items.Find(ref.Number) < items.Find(ref.Number+1)
+	return items.Find(ref.Number) < items.Find(ref.Number+1) // Find returns the first index at or above a version
 }
 
 // copiesDeleted tells whether e is the input of a triggered item whose cause has been deleted.
@@ -173,6 +182,7 @@ func (s *records) copiesReplaced(e *boardpb.Entry) bool {
 		return false
 	}
 	original := s.b.HeaderAt(cause.Key, cause.Number)
+	// The input or result of an item is still searched when it is no longer current, so it does not count as replaced.
 	return original == nil || s.roleOf(original) == kindEntry
 }
 

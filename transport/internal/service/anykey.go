@@ -46,6 +46,7 @@ func (s *Service) MayDeclare(n *node.Node, c *boardpb.Command) bool {
 	return len(missing.All()) > 0 || deletesUnwritten(b, c)
 }
 
+// deletesUnwritten tells whether c deletes a key whose namespace only a first write would declare.
 func deletesUnwritten(b *state.Board, c *boardpb.Command) bool {
 	return b != nil && anykey.PatternFor(b.Schema(), c.GetDelete().GetKey()) != ""
 }
@@ -110,13 +111,16 @@ func (s *Service) declareAndPropose(ctx context.Context, n *node.Node, c *boardp
 			return refusal.NotDone(fmt.Sprintf("the namespace %s could not be declared: %s", added[0].Pattern, declared.Message), declared.Hint), nil
 		}
 		r, leader := s.Propose(ctx, c)
-		// Take back the namespaces that the command's result does not call for, by setting the old settings plus kept. That fails
-		// if an operator has changed the settings since. All added namespaces then stay, because the operator may count on them.
-		if kept := missing.Kept(r); len(kept) < len(added) && s.addNamespaces(ctx, b, kept, declared.Version).Outcome == boardpb.Outcome_OUTCOME_OK {
-			added = kept
+		// If the command's result does not call for all added namespaces, take the others back. b still shows the old settings, so
+		// adding only kept to them does that. It fails if an operator has changed the settings since. All added namespaces then stay,
+		// because the operator may count on them.
+		if kept := missing.Kept(r); len(kept) < len(added) {
+			if takenBack := s.addNamespaces(ctx, b, kept, declared.Version); takenBack.Outcome == boardpb.Outcome_OUTCOME_OK {
+				added = kept
+			}
 		}
 		for _, ns := range added {
-			s.AnyKey(c.Board, ns)
+			s.AnyKey(c.Board, ns) // report each namespace that stays declared
 		}
 		return r, leader
 	}

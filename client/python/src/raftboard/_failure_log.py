@@ -40,21 +40,22 @@ class FailureLog:
             return log.warning("%s", headline, exc_info=error)
         # The item's key is replaced, so that the same failure of different items counts as a repeat.
         reason = describe(error).replace(key, "KEY")
+        # `place` stands for the traceback: the type of the error, and the code and line of each frame.
         place = type(error), *((frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__))
         with self._lock:
             if hash((place, reason)) in self._shown:
                 return self._count(reason, headline)
-            has_traceback = hash(place) in self._shown
+            traceback_was_shown = hash(place) in self._shown
             if len(self._shown) >= MAX_REMEMBERED:
                 self._shown.clear()
             self._shown |= {hash(place), hash((place, reason))}
-        if has_traceback:
+        if traceback_was_shown:
             log.warning("%s (%s)", headline, describe(error))
         else:
             log.warning("%s", headline, exc_info=error)
 
     def _count(self, reason: str, headline: str) -> None:
-        if not self._repeats:
+        if not self._repeats:  # The first repeat schedules the next `flush`.
             loop = engine().loop
             loop.call_soon_threadsafe(loop.call_later, COUNT_EVERY, self.flush)
         count, _ = self._repeats.get(reason, (0, ""))

@@ -37,12 +37,18 @@ func (tomlSyntax) format(document object) string {
 func tomlLines(fields object, newline string) (text string) {
 	names := slices.Sorted(maps.Keys(fields))
 	first := strings.Fields("command args env_vars url bearer_token_env_var http_headers")
-	rank := func(name string) int { return slices.Index(append(first, name), name) }
+	rank := func(name string) int {
+		if i := slices.Index(first, name); i >= 0 {
+			return i
+		}
+		return len(first)
+	}
 	slices.SortStableFunc(names, func(a, b string) int { return rank(a) - rank(b) })
 	for _, name := range names {
 		table, isTable := fields[name].(object)
 		if !isTable {
 			text += newline + name + " = " + tomlValue(fields[name])
+			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(table)) {
 			text += newline + name + "." + tomlKey(key) + " = " + tomlValue(table[key])
@@ -117,7 +123,8 @@ func (tomlSyntax) edit(text, newline string, oldDocument, wantDocument object) (
 	changed := maps.Clone(want)
 	maps.DeleteFunc(changed, func(name string, value any) bool { return same(old[name], value) })
 	var out strings.Builder
-	copied, hasHeader := 0, false
+	copied := 0 // the text before this offset has been copied to out, or dropped
+	hasHeader := false
 	for _, s := range tomlStatements(text) {
 		switch {
 		// A statement that is not about raftboard's server stays as it is.
@@ -140,6 +147,7 @@ func (tomlSyntax) edit(text, newline string, oldDocument, wantDocument object) (
 	if hasHeader {
 		return text, nil
 	}
+	// The file has no table for raftboard, so append one after an empty line.
 	for text != "" && !strings.HasSuffix(text, newline+newline) {
 		text += newline
 	}
@@ -160,18 +168,20 @@ func tomlStatements(text string) (statements []tomlStatement) {
 	var table []string
 	for parser.Reset([]byte(text)); parser.NextExpression(); {
 		node := parser.Expression()
+		isHeader := node.Kind != unstable.KeyValue
 		var key []string
-		span := node.Raw
+		span := node.Raw // where the statement is in text; a header is located by the last part of its key instead
 		for parts := node.Key(); parts.Next(); {
 			key = append(key, string(parts.Node().Data))
-			if node.Kind != unstable.KeyValue {
+			if isHeader {
 				span = parts.Node().Raw
 			}
 		}
-		s := tomlStatement{isHeader: node.Kind != unstable.KeyValue, start: 1 + strings.LastIndexByte(text[:span.Offset], '\n'), end: len(text)}
-		if s.isHeader {
+		if isHeader { // the assignments that follow belong to this table
 			table, key = key, nil
 		}
+		// Widen the span to whole lines.
+		s := tomlStatement{isHeader: isHeader, start: 1 + strings.LastIndexByte(text[:span.Offset], '\n'), end: len(text)}
 		end := int(span.Offset + span.Length)
 		if i := strings.IndexByte(text[end:], '\n'); i >= 0 {
 			s.end = end + i + 1

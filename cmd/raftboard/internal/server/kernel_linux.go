@@ -31,10 +31,10 @@ const (
 // Call it first in main, for two reasons. A signal that a handler has already caught would be lost in the
 // exec. And only the first thread has the parent-death signal that the parent may have set.
 func LateTimers() {
-	node := slices.ContainsFunc(os.Args[1:], func(arg string) bool { return arg == "serve" || arg == "demo-node" })
-	again := os.Getenv(AskedToWait) != ""
+	isNode := slices.ContainsFunc(os.Args[1:], func(arg string) bool { return arg == "serve" || arg == "demo-node" })
+	executedAgain := os.Getenv(AskedToWait) != ""
 	_ = os.Unsetenv(AskedToWait)
-	if !node || again || syscall.Gettid() != os.Getpid() {
+	if !isNode || executedAgain || syscall.Gettid() != os.Getpid() { // only the first thread has the id of the process
 		return
 	}
 	// Nothing is to be done if the slack is large enough already. A failed call returns the largest value, and so ends here too.
@@ -64,7 +64,8 @@ func largePages() (heap uintptr) {
 	if err != nil || syscall.Munmap(trial) != nil {
 		return 0 // on a small machine or under a limit, Go would crash on the allocation below
 	}
-	// A Builder does not clear its memory. make clears all of it if its first page was used before, which takes seconds.
+	// Allocate through a Builder, which does not clear its memory. The built-in make would clear the whole piece if the first
+	// page was used before, and that takes seconds.
 	var reserved strings.Builder
 	reserved.Grow(heapAhead)
 	reserved.WriteByte(0) // an empty string has no address
@@ -79,12 +80,14 @@ func largePages() (heap uintptr) {
 // them, while starting is true. The replay of the Raft log runs on one core, and would otherwise wait for each
 // page to be cleared. No byte of the heap changes.
 func prefault(heap uintptr, starting func() bool) {
-	const page, lead = 2 << 20, 32 << 20
+	const page = 2 << 20
+	const mostAhead = 32 << 20 // prefault keeps ahead of the heap by a quarter of the heap's size, but at most by this
 	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}
 	for done := uint64(0); heap != 0 && done < heapAhead && starting(); time.Sleep(20 * time.Millisecond) {
 		metrics.Read(s)
 		used := s[0].Value.Uint64() + s[1].Value.Uint64()
-		for ; done < min(used+min(used/4, lead), heapAhead); done += page {
+		wanted := min(used+min(used/4, mostAhead), heapAhead)
+		for ; done < wanted; done += page {
 			if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, heap+uintptr(done), page, populateWrite); errno != 0 {
 				return // Linux before 5.14
 			}

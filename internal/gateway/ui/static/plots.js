@@ -7,13 +7,13 @@ import { html, show, tile } from "./widgets.js";
 
 const RATE_WINDOW_MS = 10000;
 const TICK_MINUTES = [0.25, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 180, 360];
-/** An outage has at least this many failures, and lasts longer than this. Only the last few are listed. */
+/** An outage has at least `failures` failures, and lasts longer than `ms`. The page lists the last `shown` outages. */
 const OUTAGE = { failures: 5, ms: 120000, shown: 3 };
 
 /** The counts of one interval of time. @typedef {ActivityPoint & {from: number, to: number}} Span */
 
-/** @param {number} window_ms @param {number} points @param {number} everyMs */
-function useActivity(window_ms, points, everyMs) {
+/** @param {{window_ms: number, points: number, everyMs: number}} options */
+function useActivity({ window_ms, points, everyMs }) {
   const { scope } = useSession();
   /** @param {Answer<"getActivity">} answer */
   const asSpans = (answer) =>
@@ -31,8 +31,8 @@ const hasWork = ({ waiting, held, posted, done }) => [waiting, held, posted, don
 function joined(day, recent) {
   // The seam is the first fine span that starts where a coarse one ends. Without one, we use only the series that starts earlier.
   const seam = recent.findIndex((fine) => day.some((span) => span.to === fine.from));
-  const apart = day[0]?.from < recent[0]?.from ? day : recent;
-  const spans = seam < 0 ? apart : [...day.filter((span) => span.to <= recent[seam].from), ...recent.slice(seam)];
+  const earlier = day[0]?.from < recent[0]?.from ? day : recent;
+  const spans = seam < 0 ? earlier : [...day.filter((span) => span.to <= recent[seam].from), ...recent.slice(seam)];
   return spans.slice(Math.max(0, spans.findIndex(hasWork) - 1));
 }
 
@@ -42,10 +42,15 @@ function outagesOf(spans) {
   let open;
   for (const { from, to, done, failed, parked, waiting, held } of spans) {
     if (failed && !done) {
-      // Begin a new outage unless one is open. It stays open until an item is done or the queue is empty.
-      open ??= all[all.push({ from, to, failed: 0, parked: 0 }) - 1];
-      Object.assign(open, { to, failed: open.failed + failed, parked: open.parked + parked });
+      if (!open) {
+        open = { from, to, failed: 0, parked: 0 };
+        all.push(open);
+      }
+      open.to = to;
+      open.failed += failed;
+      open.parked += parked;
     }
+    // An outage ends when an item is done or the queue is empty.
     if (done || !(waiting + held)) open = undefined;
   }
   return all.filter(({ from, to, failed }) => failed >= OUTAGE.failures && to - from > OUTAGE.ms);
@@ -57,7 +62,9 @@ function plot(tone, spans, values, failures = []) {
   const [from, to] = [spans[0].to, spans[spans.length - 1].to];
   const top = Math.max(...values, ...failures) || 1;
   const x = (/** @type {number} */ ms) => (100 * (ms - from)) / (to - from);
+  // The picture is 100 wide and 60 high. A value of 0 lies at y = 59, and the top value at y = 4.
   const line = (/** @type {number[]} */ series) => series.map((value, i) => `${x(spans[i].to)},${59 - (55 * value) / top}`).join(" ");
+  // The ticks are as close together as they can be, if five intervals are to cover the plot.
   const every = UNITS_MS.m * (TICK_MINUTES.find((minutes) => 5 * minutes * UNITS_MS.m >= to - from) ?? 360);
   // The ticks fall on round local times, counting back from the last one before `to`.
   const last = to - ((to - new Date(to).getTimezoneOffset() * UNITS_MS.m) % every);
@@ -77,19 +84,26 @@ function plot(tone, spans, values, failures = []) {
  */
 const rates = (spans, what, overMs) =>
   spans.map((_, last) => {
-    let [count, ms] = [0, 0];
-    for (let i = last; i >= 0 && ms < overMs; i--) [count, ms] = [count + (spans[i][what] ?? 0), ms + spans[i].span_ms];
+    let count = 0;
+    let ms = 0;
+    for (let i = last; i >= 0 && ms < overMs; i--) {
+      count += spans[i][what] ?? 0;
+      ms += spans[i].span_ms;
+    }
     return ms ? (1000 * count) / ms : 0;
   });
 
 export function Plots() {
   const { zoom } = useSession().params;
-  const [day, recent] = [useActivity(UNITS_MS.d, 720, 15000), useActivity(10 * UNITS_MS.m, 120, 2000)];
+  const day = useActivity({ window_ms: UNITS_MS.d, points: 720, everyMs: 15000 });
+  const recent = useActivity({ window_ms: 10 * UNITS_MS.m, points: 120, everyMs: 2000 });
+  // Once both series have loaded, `fine` is the data of `recent`.
   return show({ data: day.data && recent.data, error: recent.error ?? day.error }, (fine) => {
     const spans = joined((!zoom && day.data) || [], fine);
     const shownMs = (spans.at(-1)?.to ?? 0) - (spans[0]?.to ?? 0);
     const waiting = spans.map((span) => span.waiting);
     const total = spans.reduce((sum, span) => sum + span.done, 0);
+    // The longer the time that is shown, the more the rates are smoothed.
     const overMs = Math.max(RATE_WINDOW_MS, Math.min(shownMs / 30, 2 * UNITS_MS.m), shownMs / 150);
     const [done, failed] = [rates(spans, "done", overMs), rates(spans, "failed", overMs)];
     const [rate, unit] = pace(done.at(-1) ?? 0).split(" / ");
