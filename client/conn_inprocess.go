@@ -36,20 +36,22 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 	var searchTime time.Duration // extra time for each try of a long read
 	// A held request is one that the node may keep open for as long as the try lasts.
 	if isLongRead(req.read) {
-		req.held, searchTime = false, gatewaySearchTime-left
+		req.held = false
+		searchTime = gatewaySearchTime - left
 	} else if req.held {
 		left = heldTry
 	}
 	if err := c.mayTry(ctx); err != nil {
 		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
 	}
-	cmd, uncertain := req.apply.GetCommand(), false
-	var lost string         // the message of the last try whose outcome is unknown
+	cmd := req.apply.GetCommand()
+	var uncertain bool      // a try may have taken effect
+	var lost string         // the message of the last such try
 	var delay time.Duration // extra time for an election among distant nodes, which is granted once
 	for n := 0; ; n++ {
 		var ans answer
-		var until time.Time
-		var cutShort error
+		var until time.Time // when left runs out
+		var cutShort error  // set if this try's context has ended
 		var delayMs int64
 		res := inprocess.Pace(ctx, func() *boardpb.Result {
 			try, cancel := transfer.WithTimeout(ctx, left+searchTime)
@@ -62,21 +64,25 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				applied := c.node.Apply(try, req.apply)
 				ans.result, delayMs = applied.Result, applied.ElectionDelayMs
 			}
-			until, _ = try.Deadline()
-			until, cutShort = until.Add(-searchTime), try.Err()
+			deadline, _ := try.Deadline()
+			until = deadline.Add(-searchTime)
+			cutShort = try.Err()
 			return ans.result
 		})
-		c.lanes.record(cmd, res, false)
-		// The command waits for a background job of the cluster, and callPastJob repeats it.
+		const gotNoAnswer = false
+		c.lanes.record(cmd, res, gotNoAnswer)
 		ans.uncertain = uncertain
+		// The command must wait for a background job of the cluster, and callPastJob repeats it.
 		if req.outwaitsJob(res) {
 			return ans, nil
 		}
 		switch res.GetCode() {
 		case boardpb.Code_CODE_UNAVAILABLE:
 			if cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
-				uncertain, lost = true, res.Message
+				uncertain = true
+				lost = res.Message
 			}
+			// If the time is nearly up, extend it once by the extra time that the node reports for an election.
 			if delay == 0 && !req.held && time.Until(until) <= time.Second {
 				delay = time.Duration(delayMs) * time.Millisecond
 				until = until.Add(delay)

@@ -43,7 +43,7 @@ func (e *endpoint) expressFor(req request) *session {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	silent := !s.heard || s.stalledAt.After(s.heardAt)
+	silent := !s.heard || s.stalledAt.After(s.heardAt) // the node has never answered here, or not since the session stalled
 	if silent || s.ended || s.leaving != nil {
 		return nil
 	}
@@ -56,8 +56,8 @@ func (x *express) current() *session {
 	return x.session
 }
 
-// expressStallsAfter is how long the express connection may be silent before renewals return to the first connection. They stay
-// there until the express connection answers again. A firewall may drop just one of the two.
+// expressStallsAfter is how long the express connection may be silent before renewals return to the first connection, since a
+// firewall may drop just one of the two. Renewals stay there until the express connection answers again.
 const expressStallsAfter = time.Second
 
 // alive tells whether the express connection has heard from the node lately.
@@ -91,7 +91,8 @@ func (e *endpoint) runExpress() {
 		x.session, x.opening = s, false
 	}
 	defer set(nil)
-	conn, err := e.newConn(&x.meter, func(error, bool) {})
+	ignoreFailure := func(error, bool) {}
+	conn, err := e.newConn(&x.meter, ignoreFailure)
 	if err != nil {
 		return
 	}

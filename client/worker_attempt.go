@@ -66,8 +66,8 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	defer l.finishing.Store(false)
 	w := &worker{b: l.loop.b, working: ctx, retryAfter: func(*Lease) time.Duration { return retryAfter }}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
-	w.stopClaiming() // this is the last item of a worker that drains
-	w.noGrace.Store(true)
+	w.stopClaiming()      // so it claims no next item, and tries each command only once
+	w.noGrace.Store(true) // so its calls end as soon as ctx does
 	key := stringFrom(ctx, identityKey)
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
@@ -80,9 +80,15 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 		}
 		if refused == nil {
 			res = got
-			// Keep the first refusal. But if a cluster is too old to park the item, the item is failed instead, which is no error. The
-			// same refusal of a postponement is an error.
-		} else if err == nil && (postpones || !featurePark.missingIn(refused)) {
+			return
+		}
+		if err != nil { // keep the first refusal
+			return
+		}
+		// A cluster that is too old can neither park nor postpone an item. Instead of being parked, the item is then failed,
+		// which is no error. A refused postponement is an error.
+		failsInsteadOfParking := !postpones && featurePark.missingIn(refused)
+		if !failsInsteadOfParking {
 			err = refused
 		}
 	}
@@ -103,10 +109,11 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 		return ended, nil
 	}
 	err = w.postponeIfBlameless(lease, w.endSteps(lease, err))
-	// Save the error's text if it will not become the reason of a failure, or is too long for one.
 	if err != nil && w.givesNoReason(lease, err) {
+		// No failure will carry the error as its reason, so save it in the attempt's log or progress text.
 		lease.preserveCause(err)
 	} else if w.needsLog(lease, err) {
+		// The failure's reason will hold only a part of the error, so log all of it.
 		lease.logCause(err)
 	}
 	if errors.Is(err, ErrStopWork) {
@@ -133,7 +140,7 @@ func (w *worker) endIfCancelledOrOverdue(lease *Lease, err error) (_ Attempt, ov
 	// The time is up by this client's clock. The board may need another second to notice, so the worker fails the item itself.
 	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock:
 		return w.fail(lease, lease.overdueWith(err)), true
-	// lossError is plain ErrLost for every cause but two: the board has cancelled the item, or has enforced the time limit.
+	// The board has cancelled the item, or has enforced the time limit. For every other cause, lossError is plain ErrLost.
 	case lossError(e.Cause) != ErrLost:
 		return w.lookUp(lease, lossError(e.Cause)), true
 	}
@@ -146,8 +153,8 @@ func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
-	// The lease is lost. The exception is a lease that has run out only by this client's clock while the error is no fault of the
-	// item, as in an outage. The board may still accept that lease, so the cases below apply.
+	// The lease is lost. This case leaves out a lease that has run out only by this client's clock if the error is no fault of the
+	// item (blameless), as in an outage. The board may still accept such a lease, so the later cases handle it.
 	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.expiredLocally() || !blameless(err)):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			// A renewal found the lease ended, but not why. A process that the function started may have ended it.
@@ -195,8 +202,8 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 
 // mayHaveEnded tells whether the lease may be over although the command that was to end it returned err.
 func (l *Lease) mayHaveEnded(err error) bool {
-	// err itself may say so before the context ends, if another goroutine has heard of the end first and is about to end the
-	// context.
+	// The lease's context alone does not tell: another goroutine may have heard of the end first, and not yet cancelled the context.
+	// So this also asks whether err reports the end.
 	_, over := overBy(err)
 	return over || l.Context().Err() != nil || survivable(err)
 }
@@ -223,10 +230,11 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 
 // fail ends an attempt as failed. It parks the item if the error is permanent or this was the last attempt.
 func (w *worker) fail(lease *Lease, cause error) Attempt {
+	const park, doNotPark = true, false
 	var notParked error
 	last := w.isLast(lease)
 	if last || isPermanent(cause) {
-		_, notParked = w.sendFailure(lease, cause, 0, true)
+		_, notParked = w.sendFailure(lease, cause, 0, park)
 		if notParked == nil {
 			return lease.attemptWith(AttemptParked, cause)
 		}
@@ -235,7 +243,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	if later, ok := errors.AsType[retryAfterError](cause); ok {
 		pause = max(later.delay, later.pause)
 	}
-	res, err := w.sendFailure(lease, cause, pause, false)
+	res, err := w.sendFailure(lease, cause, pause, doNotPark)
 	if err != nil {
 		// The board records an exceeded time limit itself. Any other cause would be lost with the failed command, so it is saved.
 		if cause.Error() != lease.overdue().Error() {

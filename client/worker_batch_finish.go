@@ -33,28 +33,32 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 				Message: fmt.Sprintf("result %d names no lease of this loop, or the same one as an earlier result", i),
 				Hint:    "pass one result for each lease that this loop has claimed"}}
 		}
-		leases[i], seen[r.Lease] = r.Lease, true
+		leases[i] = r.Lease
+		seen[r.Lease] = true
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keys := keysFrom(ctx)
-	first := keys.next(ctx)
-	own := make([]context.Context, len(results)) // for the commands that an item sends alone
-	for i := range own {
-		own[i] = keys.next(ctx)
+	// Under WithIdempotencyKey, each context from keys.next has an idempotency key of its own.
+	batchCtx := keys.next(ctx)                       // for the next command of the batch
+	itemCtx := make([]context.Context, len(results)) // for the commands that an item sends alone
+	for i := range itemCtx {
+		itemCtx[i] = keys.next(ctx)
 	}
 	refusals := make([]error, len(results))
-	attempts := endInOneBatch(leases, func(i int) (ended Attempt) {
-		ended, _, refusals[i] = leases[i].finishAttempt(own[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
+	end := func(i int) (ended Attempt) {
+		ended, _, refusals[i] = leases[i].finishAttempt(itemCtx[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
 		return ended
-	}, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
-		ans, err := l.sendFinishBatch(first, part, report)
-		first = keys.next(ctx)
+	}
+	send := func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+		ans, err := l.sendFinishBatch(batchCtx, part, report)
+		batchCtx = keys.next(ctx)
 		if errors.Is(err, ErrRequestIDReused) {
 			cancel() // the results are not at fault, so no item may be failed for this refusal
 		}
 		return ans, err
-	})
+	}
+	attempts := endInOneBatch(leases, end, send)
 	l.flushLogs(ctx, leases...)
 	return attempts, cmp.Or(refusals...)
 }
@@ -152,6 +156,7 @@ func (l *Lease) submit(ctx, work context.Context, cmd *boardpb.Command) (answer,
 				cmd.WithReport = s.report
 				return s.ans, s.err
 			}
+			// errOneByOne says that the batch could not be used, so the command is sent alone.
 		}
 	}
 	return l.loop.submit(ctx, work, cmd)

@@ -36,7 +36,7 @@ type hearing struct {
 	// current and previous are the last two leaders. If the previous one soon speaks again, it was replaced too early, and its
 	// silence counts as a pause too, so that the next leader gets more time.
 	current, previous leaderHeard
-	pause             time.Duration
+	pause             time.Duration // the longest recent pause, which ended at pausedAt
 	pausedAt          time.Time
 }
 
@@ -66,14 +66,16 @@ func (h *hearing) note(request any, queued bool) {
 		if leader.term != term {
 			continue
 		}
-		// A longer silence was an outage, which no patience would have outlasted.
-		if pause := h.at.Sub(leader.at); queued && pause < safeTimeout*3/4 && pause > h.pauseAt(h.at) {
+		pause := h.at.Sub(leader.at)
+		wasOutage := pause >= safeTimeout*3/4 // no follower would wait that long for its leader, so it does not count as a pause
+		if queued && !wasOutage && pause > h.pauseAt(h.at) {
 			h.pause, h.pausedAt = pause, h.at
 		}
 		leader.at = h.at
 	}
 }
 
+// pauseAt returns the remembered pause, halved for each pauseHalfLife that has passed since it happened.
 func (h *hearing) pauseAt(now time.Time) time.Duration {
 	return h.pause >> (now.Sub(h.pausedAt) / pauseHalfLife)
 }
@@ -118,7 +120,7 @@ func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 			return false
 		}
 		switch slept, quiet := time.Since(began), hearing.quiet(); {
-		case quiet < slept:
+		case quiet < slept: // a leader has spoken during the sleep
 			return false
 		// This process was paused, so the leader's requests may still be in its sockets. It listens once more.
 		case slept > interval+listen:

@@ -56,7 +56,7 @@ func (s *Server) assembleAPI() (err error) {
 	together := limits.NewGate("watchers that go on together", cfg.Limits.Watchers)
 	shared := limits.NewGate("streams of such watchers", cfg.Limits.Watchers)
 	paces := limits.NewPaces(cfg.Limits.CallsPerSecond)
-	load := func() (_, _ int64, refused uint64) {
+	load := func() (openSessions, openWatchers int64, refused uint64) {
 		for _, g := range []*limits.Gate{watchers, together, shared, sessions, inFlight} {
 			refused += g.Refused.Load()
 		}
@@ -76,8 +76,10 @@ func (s *Server) assembleAPI() (err error) {
 		Strangers: limits.NewGate("calls without a credential that it knows", auth.MaxStrangers)}
 	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
 	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
-	s.service.Bells, s.service.Indexes = s.watches, s.monitor.Indexes
-	s.service.AnyKey, s.watches.AnyKey = cfg.AnyKey, cfg.AnyKey != nil
+	s.service.Bells = s.watches
+	s.service.Indexes = s.monitor.Indexes
+	s.service.AnyKey = cfg.AnyKey
+	s.watches.AnyKey = cfg.AnyKey != nil
 	s.service.Indexes.Survives = s.service.Survives
 	if err := s.assembleAttachments(); err != nil {
 		return err
@@ -85,7 +87,8 @@ func (s *Server) assembleAPI() (err error) {
 	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger,
 		Attachments: s.monitor.Attachments}
 
-	s.grpcServer, s.health = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()
+	s.grpcServer = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams())
+	s.health = health.NewServer()
 	boards := &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
 		Forward: s.forward, Paces: paces, Sessions: sessions, PerSession: cfg.Limits.InFlightPerSession, Metrics: s.metrics, Logger: logger}
 	wirepb.RegisterBoardServer(s.grpcServer, boards)

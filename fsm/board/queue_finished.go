@@ -27,7 +27,8 @@ func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 	keepsOutput := false
 	switch c := x.Command(); cause {
 	case boardpb.EndedBy_ENDED_BY_FAILED:
-		if keepsOutput = c.GetFail().GetKeepsOutput(); !keepsOutput {
+		keepsOutput = c.GetFail().GetKeepsOutput()
+		if !keepsOutput {
 			return ""
 		}
 	case boardpb.EndedBy_ENDED_BY_RELEASED:
@@ -45,7 +46,7 @@ func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 	if v := x.ItemReview(l.Key); v.GetOffer() != nil && v.Generation == l.Generation {
 		return leaseinfo.AnyHost
 	}
-	return l.FinishedOn
+	return l.FinishedOn // whatever an earlier attempt has left
 }
 
 func hasReportedCost(x *state.Txn, l *boardpb.Lease) bool {
@@ -83,6 +84,7 @@ func waitToFinish(x *state.Txn, l *boardpb.Lease) *boardpb.Wait {
 	return nil
 }
 
+// passesBudget tells whether the claimant of w may get the item l, which has finished work, despite spent budgets.
 func passesBudget(x *state.Txn, w *boardpb.Wait, l *boardpb.Lease) bool {
 	return l.GetFinishedOn() != "" && x.PassesBudget(l, x.Loop(w.Loop).GetProcess(), waitingClaimant(x, w))
 }

@@ -32,11 +32,19 @@ func itemsOp[O interface {
 	proto.Message
 	GetItems() *boardpb.Selection
 }](op operation[O]) *descriptor {
-	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallSteered
-	// The overdue leases of these keys expire first. A pattern in this list does no harm, because no lease has such a key.
+	op.level = state.Level3
+	op.role = writers
+	op.surface = leaseSurface
+	op.flags = says
+	op.recall = recallSteered
+	// Overdue leases of the keys in op.keys expire before the operation runs. A pattern in this list does no harm, because no
+	// lease has such a key.
 	op.keys = func(o O) []string { return selected(o.GetItems()) }
-	ownFields := op.usesLevel4
-	op.usesLevel4 = func(o O) bool { return o.GetItems().GetNextKey() != "" || ownFields != nil && ownFields(o) }
+	// The field next_key of a selection needs feature level 4, as may some fields of the operation itself.
+	ownFieldsUseLevel4 := op.usesLevel4
+	op.usesLevel4 = func(o O) bool {
+		return o.GetItems().GetNextKey() != "" || ownFieldsUseLevel4 != nil && ownFieldsUseLevel4(o)
+	}
 	if op.reach == nil {
 		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
 	}
@@ -173,16 +181,22 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 	return nil
 }
 
-// recallSteered rebuilds the tally for a retried command from k, the stored answer. Most counts are in the list k.Numbers.
+// recallSteered rebuilds the tally for a command that was sent again, from the stored answer k. Most counts are in the list k.Numbers.
 // Those of done, outdated and withdrawn items are in k.Number and k.Got instead, because a node of feature level 3 could not
 // read a longer list when it restores a backup. The general code has copied those two fields to r.Limit and r.Got, so this
 // function clears them there.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	recallTally(x, k, r)
-	if r.Tally != nil && x.Command().GetRetryItems() != nil {
-		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0
-		r.Tally.Withdrawn, r.Got = k.Got, 0
-	} else if r.Tally != nil {
-		r.Tally.Done, r.Limit = k.Number, 0
+	if r.Tally == nil {
+		return
 	}
+	if x.Command().GetRetryItems() != nil {
+		r.Tally.Outdated = k.Number
+		r.Tally.OutdatedKeys = strings.Fields(k.Who)
+		r.Tally.Withdrawn = k.Got
+		r.Got = 0
+	} else {
+		r.Tally.Done = k.Number
+	}
+	r.Limit = 0
 }

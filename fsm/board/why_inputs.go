@@ -56,7 +56,8 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 // whyOutdated names the first few sources whose results the item has used, and which have since been sent back or become
 // outdated.
 func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
-	hasBegun, named := b.AtLevel(state.Level4) && (l.State == done || l.State == held), map[string]bool{}
+	hasBegun := b.AtLevel(state.Level4) && (l.State == done || l.State == held)
+	named := map[string]bool{} // the keys that have a row
 	// marked is the source that the board has recorded as making this item outdated, or "".
 	marked := lineage.Gaps(l).GetOutdatedBy()
 	// add makes a row for the item used if its result was sent back, or is outdated itself. It tells whether more rows fit.
@@ -67,9 +68,11 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			key := strings.Clone(used.Key)
 			row := WhyRow{What: "outdated", About: "it rests on the result of " + key + ", which is outdated", Wording: hint.New("{why $key}", key)}
 			if sentBack {
-				row.About, row.Wording = "it rests on a result of "+key+" that was sent back", hint.New("{retry-dependents $key}", key)
+				row.About = "it rests on a result of " + key + " that was sent back"
+				row.Wording = hint.New("{retry-dependents $key}", key)
 			}
-			named[key], rows = true, append(rows, row)
+			named[key] = true
+			rows = append(rows, row)
 		}
 		return len(rows) < whyWaiting
 	}
@@ -78,10 +81,13 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		// only the recorded source counts.
 		if source.Link != lineage.Trigger && hasBegun {
 			b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
-				return add(used, used.Generation > 0 && attempts.Outdates(used, l, false, source.Link == lineage.After))
+				const aboutToBeRetried = false
+				sentBack := used.Generation > 0 && attempts.Outdates(used, l, aboutToBeRetried, source.Link == lineage.After)
+				return add(used, sentBack)
 			})
 		} else if cause := b.Lease(source.Name); cause != nil && source.Name == marked && !l.Cancelled {
-			add(cause, cause.State != done || !source.Includes(l, cause))
+			sentBack := cause.State != done || !source.Includes(l, cause)
+			add(cause, sentBack)
 		}
 	}
 	if len(rows) == 0 && marked != "" { // the recorded source has been removed from the board

@@ -13,8 +13,9 @@ import (
 // commit, and this claim then gets no item. A refused claim changes nothing, so the completion stands.
 func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, unserved bool) {
 	p, next := admitNext(x, o.Next)
-	if next == nil {
-		if next = grantNext(x, o, p, unserved); next.Code != boardpb.Code_CODE_UNSPECIFIED {
+	if next == nil { // the claim is admitted
+		next = grantNext(x, o, p, unserved)
+		if next.Code != boardpb.Code_CODE_UNSPECIFIED {
 			Refused(x, next)
 		}
 	}
@@ -23,7 +24,7 @@ func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, un
 }
 
 // admitNext checks the form of the claim, and that the caller's credential covers its pattern. The usual checks of a command
-// (Check and MayAct) skip the claim, because a refusal there would refuse the completion too.
+// (Check and MayAct) skip the claim, because a refusal there would refuse the completion too. The Result is a refusal, or nil.
 func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Result) {
 	p, why := x.ClaimPattern(o.Pattern)
 	switch {
@@ -48,13 +49,13 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 		return grantToFinish(x, o.Next, key)
 	}
 	first := ""
-	// The completion may have made room under a queue's limit. If a waiting claim can use that room, search as if there were
-	// none.
+	// The completion may have made room under a queue's limit, but waiting claims have the first right to that room. So the
+	// search treats the queues that they wait for as full.
 	x.AsIfFull(wantedRules(x), func() {
 		first = x.FirstClaimableWithStaged(p, spaces, claimant(x)) // includes the items that the completion has unblocked
 	})
 	if first != "" && !unserved {
-		// A waiting claim of several keys may just have taken the head of the queue.
+		// Check that the item is still in the queue. A waiting claim of several keys may just have taken it.
 		if l := x.Lease(first); l.GetQueuePos() > 0 {
 			return grantOrPassOver(x, o.Next, l.Key, p, nil)
 		}
@@ -66,7 +67,8 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 // that an accepted completion leaves empty.
 func keepNext(k *boardpb.Kept, next *boardpb.Result) {
 	k.Key, k.Field, k.ExpiresTMs = next.Key, next.Field, next.ExpiresTMs
-	k.Got, k.Number = max(next.Got, uint64(next.DurationMs)), next.Limit
+	k.Got = max(next.Got, uint64(next.DurationMs)) // Got of a refusal, or the duration of a grant
+	k.Number = next.Limit
 	k.Numbers = append(k.Numbers, uint64(next.Outcome), uint64(next.Code), next.Generation, next.Version)
 }
 
@@ -89,7 +91,9 @@ func recallComplete(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	recallNamespace(x, next)
 	next.Rev, next.Replayed = k.Rev, true
 	// These fields of r were filled from k, where they belong to the claim. Reset them to what the completion answered.
-	r.Key, r.Field, r.Got, r.Limit, r.ExpiresTMs, r.ExpiresInMs = o.Key, "", 0, 0, 0, 0
+	r.Key = o.Key
+	r.Field = ""
+	r.Got, r.Limit, r.ExpiresTMs, r.ExpiresInMs = 0, 0, 0, 0
 	if k.Flags&keptOffered != 0 {
 		r.Field = boardpb.FieldOffered
 	}

@@ -54,7 +54,7 @@ func isKindAboveLevel4(kind boardpb.FollowUp_Kind) bool { return kind > triggers
 // isKindAboveLevel5 tells whether a kind of follow-up needs feature level 6 or higher. stepsLeft is the last one of level 5.
 func isKindAboveLevel5(kind boardpb.FollowUp_Kind) bool { return kind > stepsLeft }
 
-// advancesAlone tells whether a commit takes only one follow-up of a kind.
+// advancesAlone tells whether a commit advances only one follow-up at a time if they are of this kind.
 func advancesAlone(kind boardpb.FollowUp_Kind) bool { return isKindAboveLevel4(kind) }
 
 // One commit advances many follow-ups, by a few items each. The follow-ups often touch the same items, and the commit then
@@ -209,9 +209,9 @@ func (x *Txn) advanceTogether(advancing []*boardpb.FollowUp) {
 		default:
 			x.advanceLost(f, &changed)
 		}
-		// Follow-ups of the kinds unmetLeft and lostLeft go on even if the budget is spent. They can still update the items
-		// that are in changed already, which cost nothing more.
-		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft {
+		// These two kinds can still update the items that are in changed already, which costs nothing more.
+		goesOnWithoutBudget := f.Kind == unmetLeft || f.Kind == lostLeft
+		if x.s.budget.Spent() && !goesOnWithoutBudget {
 			break
 		}
 	}
@@ -251,17 +251,18 @@ func changePrice(l *boardpb.Lease) int {
 // the commit can, affords has charged the work budget for them. A cancel, retry or edit (x.steering) always leaves such
 // changes to a follow-up.
 func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) bool {
-	left, price := x.s.budget.Left(), 0
+	left := x.s.budget.Left()
 	if x.steering || atLeast*budget.Change > left {
 		return false
 	}
-	read := 0
+	var price, readingPrice int
 	visit(func(l *boardpb.Lease) bool {
-		price, read = price+changePrice(l), read+budget.Read
+		price += changePrice(l)
+		readingPrice += budget.Read
 		return price <= left
 	})
 	if price > left {
-		x.s.budget.Spend(read)
+		x.s.budget.Spend(readingPrice) // nothing changes, but the items have been read
 		return false
 	}
 	x.s.budget.Spend(price)
@@ -280,7 +281,7 @@ func (x *Txn) takesAnotherItem(taken int) bool {
 	return taken == 0 || taken < itemsPerCommit && !x.s.budget.Spent()
 }
 
-// takes tells whether this commit can change an item.
+// takes tells whether this commit can change an item: either it has changed that item already, or it has room for one more.
 func (c *leaseEdits) takes(key string) bool {
 	return c.byKey[key] != nil || c.x.takesAnotherItem(len(c.order))
 }
@@ -313,7 +314,7 @@ func (s *soundness) followUps() {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
 		isOfItems := f.Kind > steeringLeft && f.Kind <= waitsLeft && f.Kind != triggersLeft
-		hasSoundKey := why == "" || f.Kind > triggersLeft
+		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists
 		isSoundForTriggers := f.Kind == triggersLeft && f.Key == ""

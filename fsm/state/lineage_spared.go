@@ -21,12 +21,13 @@ import (
 const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
-	byEntry  links     // by entry of after, then by rev and key
+	byEntry  links     // leads from an entry to the items that are spared for it, the one that was done earliest first
 	unwanted stringSet // the entries where no follower waits for the oldest spared item
 }
 
 func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
-	entry, at := l.Lineage.SparedFor, revKey(lineage.StatusRev(l), l.Key)
+	entry := l.Lineage.SparedFor
+	at := revKey(lineage.StatusRev(l), l.Key)
 	if sign > 0 {
 		b.lineage.spared.byEntry.add(entry, at)
 	} else {
@@ -35,7 +36,8 @@ func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
 	b.followSparing(entry)
 }
 
-// followSparing runs when the followers, the runs or the spared items of an entry have changed.
+// followSparing works out anew whether an entry belongs in the set unwanted. Call it when the entry's followers, its spared items
+// or its PatternRuns have changed. That record says up to which rev no follower waits for the entry's done items.
 func (b *board) followSparing(entry string) {
 	b.lineage.spared.unwanted.Delete(entry)
 	b.eachUnwanted(entry, func(string) bool {
@@ -44,6 +46,7 @@ func (b *board) followSparing(entry string) {
 	})
 }
 
+// eachUnwanted visits the spared items of an entry, the oldest first, and stops at the first that a follower waits for.
 func (b *board) eachUnwanted(entry string, each func(key string) bool) {
 	if pairs := &b.lineage.spared.byEntry.pairs; pairs.Len() > 0 {
 		eachPair(pairs, entry+"\x00", func(_, at string) bool {
@@ -74,8 +77,9 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 			entries = append(entries, g.pattern.text)
 		}
 	}
+	const noUpload = 0
 	for _, entry := range entries {
-		if x.b.wants(entry, lineage.StatusRev(l)) && !x.s.isCrowded(x.b, entry, 0) {
+		if x.b.wants(entry, lineage.StatusRev(l)) && !x.s.isCrowded(x.b, entry, noUpload) {
 			x.spareFor(l, entry)
 			return true
 		}
@@ -83,6 +87,7 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 	return false
 }
 
+// spareFor records that an item is spared for an entry. With the entry "", the item is no longer spared.
 func (x *Txn) spareFor(l *boardpb.Lease, entry string) {
 	x.s.budget.Spend(changePrice(l))
 	l = x.CloneLease(l)
@@ -139,13 +144,16 @@ func (s *State) CrowdedOut(upload *boardpb.UploadBegin) (board, key string) {
 		return "", ""
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.sparing)) {
-		b, size := s.boards[name], uint64(0)
+		b := s.boards[name]
+		var size uint64
 		// Only a new upload to this board adds bytes. One that has begun is counted already.
-		if _, begun := uploadTable.on(s.boards[ClusterBoard]).get(upload.GetId()); upload.GetBoard() == name && !begun && !upload.Renew {
+		_, begun := uploadTable.on(s.boards[ClusterBoard]).get(upload.GetId())
+		if upload.GetBoard() == name && !begun && !upload.Renew {
 			size = upload.Size
 		}
 		pair, _ := b.lineage.spared.byEntry.pairs.Min()
-		if entry, at, _ := strings.Cut(pair, "\x00"); !s.Unsettled(name) && !s.Paused(name) && s.isCrowded(b, entry, size) {
+		entry, at, _ := strings.Cut(pair, "\x00")
+		if !s.Unsettled(name) && !s.Paused(name) && s.isCrowded(b, entry, size) {
 			_, key = splitRevKey(at)
 			return name, key
 		}

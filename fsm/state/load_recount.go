@@ -10,14 +10,22 @@ func (b *board) recount() {
 	// One bit for each table: all tables count as changed.
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space, b.claimedLast = "", nil, nil
-	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
+	b.counts = make([]*boardpb.NamespaceCounts, len(b.schema.spaces))
+	b.uncounted = nil
 	b.finished = stringMap{}
-	b.queues, b.patterns, b.neededBy = make([]*readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
-	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
-	b.onceNeededBy, b.doneFollowers, b.lineage = links{}, links{}, lineageIndex{}
+	b.queues = make([]*readyQueue, len(b.schema.spaces))
+	b.patterns = patternQueues{}
+	b.neededBy, b.onceNeededBy = links{}, links{}
+	b.after = afterIndex{}
+	b.followers, b.doneFollowers = links{}, links{}
+	b.locks = links{}
+	b.sentBack = links{}
+	b.lineage = lineageIndex{}
+	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()
-	b.indexTriggers(true)
+	const recounting = true
+	b.indexTriggers(recounting)
 	b.countFirings()
 	b.indexLogs()
 	b.indexSuspensions()
@@ -43,26 +51,33 @@ func (b *board) recount() {
 		}
 		return true
 	})
-	// old collects the replaced versions and lease states that a full board may give up. named collects the replaced versions
-	// that an item still refers to. aside may sort a large list in another goroutine, and returns a function that waits for it.
-	var old, named replacedList
-	current := b.recountKeys(&old, &named)
-	var items order
-	var who authors
-	awaitOrder := b.meter.aside(current.count, func(m *meter) { items, who = current.order(m) })
-	b.recountCites()
-	b.recountLeases(&old)
-	var oldOrder replacedOrder
-	oldOrdered := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
-	b.named = named.order(b.meter)
-	awaitOrder()
-	oldOrdered()
-	b.current, b.authors, b.old = items, who, oldOrder
+	b.recountKeysAndLeases()
 	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())
 		return true
 	})
 	markTable.on(b).scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
+}
+
+// recountKeysAndLeases indexes the keys, their citations and the leases, and sorts the versions that it finds on the way.
+func (b *board) recountKeysAndLeases() {
+	var old replacedList   // the replaced versions and lease states that a full board may give up
+	var named replacedList // the replaced versions that an item still refers to
+	current := b.recountKeys(&old, &named)
+	var currentOrder order
+	var currentAuthors authors
+	// aside may sort a large list in another goroutine. It returns a function that waits for the sort.
+	awaitCurrent := b.meter.aside(current.count, func(m *meter) { currentOrder, currentAuthors = current.order(m) })
+	b.recountCites()
+	b.recountLeases(&old)
+	var oldOrder replacedOrder
+	awaitOld := b.meter.aside(old.count, func(m *meter) { oldOrder = old.order(m) })
+	b.named = named.order(b.meter)
+	awaitCurrent()
+	awaitOld()
+	b.current = currentOrder
+	b.authors = currentAuthors
+	b.old = oldOrder
 }
 
 // recountKeys counts the keys, and collects their current and their replaced versions.
@@ -72,7 +87,8 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 	lease := func(key string) *boardpb.Lease { return peek.of(b.packedLease(key)) }
 	hasLeases := leaseTable.on(b).len() > 0
 	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool {
-		k, space := r.newest(), b.space(key)
+		k := r.newest()
+		space := b.space(key)
 		if k.newest().Deleted {
 			b.followTomb(key, nil, nil)
 		} else {

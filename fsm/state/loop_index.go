@@ -50,23 +50,26 @@ func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
 	if treesOf(b).loopsByName == nil {
 		return
 	}
-	idAt := len(revKey(0, ""))
+	// An entry of the index is a name, a NUL, the loop's place (placeAmongLoops) in placeBytes bytes, and the loop's id.
+	placeBytes := len(revKey(0, ""))
 	// The walk goes backwards, so within a name it meets the living loops first. After the first ended loop, it starts again
 	// below that name.
-	for below, more := "\xff", true; more; {
-		more = false
+	below := "\xff"
+	for startAgain := true; startAgain; {
+		startAgain = false
 		treesOf(b).loopsByName.Descend(below, func(pair string) bool {
 			nameEnd := strings.IndexByte(pair, 0) + 1
-			l := b.Loop(pair[nameEnd+idAt:])
+			l := b.Loop(pair[nameEnd+placeBytes:])
 			each(l)
-			below, more = pair[:nameEnd], l.State == boardpb.LoopState_LOOP_STATE_ENDED
-			return !more
+			below = pair[:nameEnd]
+			startAgain = l.State == boardpb.LoopState_LOOP_STATE_ENDED
+			return !startAgain
 		})
 	}
 }
 
-// GuestAtWork tells whether somebody who never registered as a member has an active loop whose id is not in waits.
-// Such a guest may still write, because only a role that may write can open a loop.
+// GuestAtWork tells whether a guest has an active loop whose id is not in waits. A guest is somebody who never registered as
+// a member. More writes may come from such a loop, because only a role that may write can open one.
 func (x *Txn) GuestAtWork(waits map[string]bool) (found bool) {
 	works := func(l *boardpb.Loop) bool {
 		return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE && !waits[l.Id] &&

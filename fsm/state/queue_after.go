@@ -19,10 +19,11 @@ type afterGroup struct {
 	pattern   Pattern
 	followers int // pending items that have this entry
 	counts    afterCounts
-	staged    afterCounts // what the Txn adds to them
+	staged    afterCounts // what the open Txn adds to counts
 	touched   bool        // the open Txn has used this group, and lists it in Txn.groups
 
-	// While a follow-up counts the items, no decision may use the counts: they differ from node to node.
+	// A follow-up counts the items if they are too many for one commit. No decision may use the counts meanwhile, because they
+	// differ from node to node.
 	uncounted    bool // such a follow-up exists; valid only while touched is set
 	partial      bool // this node has counted only the keys before countedBelow
 	countedBelow string
@@ -42,6 +43,7 @@ func Covers(entry Pattern, l *boardpb.Lease) bool {
 	return l != nil && entry.Match(l.Key) && lineage.Source{Link: lineage.After, Name: entry.text}.Includes(nil, l)
 }
 
+// count adds the item l to c if the group's entry covers it. With sign -1, it takes the item out.
 func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 	if Covers(g.pattern, l) {
 		c.items += sign
@@ -68,6 +70,7 @@ func (g *afterGroup) now() afterCounts {
 	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated, c.doubtful + d.doubtful}
 }
 
+// busy tells whether the group blocks its followers, because it has pending items or is still being counted.
 func (g *afterGroup) busy() bool { return g.uncounted || g.counts.pending+g.staged.pending > 0 }
 
 func (g *afterGroup) matched() bool { return !g.uncounted && g.counts.items+g.staged.items > 0 }
@@ -135,14 +138,17 @@ func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
 
 func (x *Txn) touchGroup(g *afterGroup) {
 	if !g.touched {
-		g.touched, x.groups, x.groupsOf = true, append(x.groups, g), x.b
+		g.touched = true
+		x.groups = append(x.groups, g)
+		x.groupsOf = x.b
 		g.uncounted = x.followUp(countLeft, g.pattern.text) != nil
 	}
 }
 
 func (x *Txn) discardGroups() {
 	for _, g := range x.groups {
-		g.staged, g.touched = (afterCounts{}), false
+		g.staged = afterCounts{}
+		g.touched = false
 		if g.followers == 0 {
 			x.groupsOf.after.groups.remove(g.pattern)
 		}
@@ -166,7 +172,7 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 	edited := !slices.Equal(old.GetAfter(), l.After)
 	if edited || old.Pending() != l.Pending() || old.GetPosted() != l.Posted {
 		for _, entry := range slices.Concat(old.GetAfter(), l.After) {
-			x.afterGroup(entry) // the commit needs the new ones, and drops the old ones that nobody follows
+			x.afterGroup(entry) // touch its group: the commit needs those of new entries, and drops those that nobody follows
 		}
 		for _, g := range x.groupsMatching(l.Key) {
 			x.touchGroup(g)
@@ -186,16 +192,18 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 	} else if x.steering {
 		return nil // in a cancel, retry or edit, a follow-up updates the item if its entries' counts have changed
 	}
+	// Unmatched has a bit for each pattern that still waits for its first match. First set the bits that may be due. The call of
+	// awaits below then clears those of the patterns that a present item matches.
 	if edited {
-		// Unmatched has a bit for each pattern that still waits for its first match.
 		l.Unmatched = x.neverMatched(l.After) &^ matchedBefore(old, l.After)
 	} else if l.Unmatched != 0 && l.Pending() && !old.Pending() {
-		// The item is pending again. While it was not, nothing told it of matches, which may have been removed since.
+		// The item is pending again. Its bits were not updated meanwhile, so a match may have come and been removed unnoticed.
 		l.Unmatched &= x.neverMatched(l.After)
 	}
 	l.Awaiting, l.Unmatched = x.awaits(l)
-	// A new rev makes the board keep the earlier state for forks of earlier revs. A fork can work out Awaiting again, so that
-	// field takes a new rev only if it changes the status. A fork cannot work out Unmatched, so each change of it takes one.
+	// A fork copies the board as of an earlier rev, and the board keeps an item's old state for that only if the item gets a new
+	// rev. A fork cannot recompute Unmatched, so each change of that field needs a new rev. It can recompute Awaiting, so a change
+	// of that field needs one only if the status changes too.
 	if l.Unmatched != old.GetUnmatched() || l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
 		l.Rev = x.changeRev()
 	}
@@ -249,14 +257,18 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 		}
 		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
 	})
-	awaiting = awaiting || l.Lineage.GetFeeder() != "" || slices.ContainsFunc(l.After, func(entry string) bool { return x.afterGroup(entry).busy() })
+	// A feeder is an unfinished item whose completion will make a trigger post an item that l comes after.
+	waitsForFeeder := l.Lineage.GetFeeder() != ""
+	isBusy := func(entry string) bool { return x.afterGroup(entry).busy() }
+	awaiting = awaiting || waitsForFeeder || slices.ContainsFunc(l.After, isBusy)
 	return awaiting && !isHeld(l), unmatched
 }
 
 // updateFollowers blocks or unblocks the followers of some entries.
 func (x *Txn) updateFollowers(entries []string) {
+	const endsWaitForFirstMatch = false
 	for _, entry := range entries {
-		if x.postponesFollowers(entry, false) {
+		if x.postponesFollowers(entry, endsWaitForFirstMatch) {
 			continue
 		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
@@ -300,7 +312,9 @@ func (x *Txn) QueueOpened(queue Pattern) { x.followQueue(queue, false) }
 // result tells whether any follower did.
 func (x *Txn) QueueFinished(queue Pattern) bool { return x.followQueue(queue, true) }
 
-func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
+// followQueue updates the followers of the patterns that overlap a queue which has been opened or, if finished is true, finished.
+// released tells whether any follower has stopped waiting for a first match.
+func (x *Txn) followQueue(queue Pattern, finished bool) (released bool) {
 	x.b.followers.heads(func(entry string) {
 		p, _ := ParsePattern(entry)
 		if p.Literal() || !p.Overlaps(queue) {
@@ -309,19 +323,20 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
 			// A follow-up will update the followers, so the result has to come from the counts.
-			if !matched && noneWillCome && !x.afterGroup(entry).matched() {
-				matched = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5) // below level 5, it assumes that a follower still waited
+			if !released && noneWillCome && !x.afterGroup(entry).matched() {
+				// Below level 5, the result assumes that a follower still waited.
+				released = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5)
 			}
 			return
 		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
 			unmatched := unmatchedWithout(l, entry, noneWillCome)
-			matched = matched || unmatched != l.Unmatched
+			released = released || unmatched != l.Unmatched
 			x.updateFollower(l, unmatched)
 			return true
 		})
 	})
-	return matched
+	return released
 }
 
 // unmatchedWithout returns l.Unmatched, with the bit of entry cleared if matched is true.
@@ -341,7 +356,7 @@ func (x *Txn) RecountAfter() {
 	x.RecheckFeeders()
 	// A follower may wait for an item whose completion fires a trigger (a feeder). The fork may lack that trigger, so each such
 	// follower searches again.
-	eachPair(&x.b.lineage.feeders.pairs, "", func(_, step string) bool { x.seekFeeder(step); return true })
+	eachPair(&x.b.lineage.feeders.pairs, "", func(_, follower string) bool { x.seekFeeder(follower); return true })
 }
 
 // countForFollowers adds a committed lease to the counts of the groups that match it, or with sign -1 takes it out.
@@ -353,7 +368,7 @@ func (b *board) countForFollowers(l *boardpb.Lease, sign int) {
 	})
 }
 
-// followAfter keeps the index from entries to their followers.
+// followAfter updates the index from entries to their followers. was and is are the old and the new entries of the item key.
 func (b *board) followAfter(key string, was, is []string) {
 	if slices.Equal(was, is) {
 		return
@@ -392,6 +407,7 @@ func (b *Board) Followers(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 		}
 		return more
 	}
+	// An entry that covers l is either its key, or a pattern whose first * comes after some prefix of that key.
 	eachPair(treesOf(b).followers, l.Key+"\x00", visit)
 	for n := 0; n <= len(l.Key) && more; n++ {
 		eachPair(treesOf(b).followers, l.Key[:n]+"*", visit)

@@ -55,7 +55,8 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 // entry from. What this commit has no time for is left to a follow-up, which later commits carry out. To update a wait twice does
 // no harm, so each new change of the item begins at the first entry again.
 func (x *Txn) tellWaitsFrom(key, from string) {
-	room, next := x.newAllowance(), ""
+	room := x.newAllowance()
+	next := "" // the entry at which the follow-up goes on
 	x.eachWaitFor(key, from, func(pair string, w *boardpb.JobWait) bool {
 		if !room.take() {
 			next = pair
@@ -71,13 +72,14 @@ func (x *Txn) tellWaitsFrom(key, from string) {
 	x.keepFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next}, next != "")
 }
 
+// tellWait records in w, which must be a copy, how the item key stands now. That may end the wait.
 func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	if !x.noteAwaited(w, key) {
 		return
 	}
 	// The wait may still get items that match its patterns: a later operation of this txn command may post one, or a follow-up
-	// may be about to add one. So a wait with nothing pending does not end yet. It goes back to gathering, with all passes done,
-	// and the follow-up that is stored here ends it.
+	// may be about to add one. So a wait with nothing pending does not end yet. It goes back to gathering, the state in which a
+	// follow-up collects its items in several passes. The follow-up stored here starts after the last pass, so it only ends the wait.
 	mayGetMore := len(openPatterns(w)) > 0 && (x.Unsettled() || x.cmd.GetTxn() != nil)
 	if w.State == waitWaiting && w.Pending == 0 && mayGetMore {
 		w.State = waitGathering
@@ -97,6 +99,8 @@ func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
 // name, or by a pattern that still takes in new items. A wait may come twice. each gets nil for a wait that has been dropped, or
 // that leaves the item out.
 func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.JobWait) bool) {
+	// Each entry of the index is a head, the key of a waiting job and the name of its wait, with NULs between them. The head is
+	// the awaited key or pattern.
 	heads := []string{key}
 	x.b.suspend.patterns.matching(key, func(pattern string) { heads = append(heads, pattern) })
 	slices.Sort(heads)
@@ -126,8 +130,11 @@ func (x *Txn) suspendedFor(key string, each func(*boardpb.Lease) bool) {
 
 // noteAwaited records how an item stands, and counts it in w, which must be a copy. It tells whether the record has changed.
 func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
-	l, old := x.Lease(key), x.Awaited(w.Key, w.Name, key)
+	l := x.Lease(key)
+	old := x.Awaited(w.Key, w.Name, key)
 	a := x.newAwaited(w, key, endingOf(l))
+	// An assignee that is recorded already wins: first that of this wait, then that of the record of the item as the job's
+	// child, which has the wait name "".
 	a.Assignee = cmp.Or(old.GetAssignee(), x.Awaited(w.Key, "", key).GetAssignee(), l.GetFirstAssignee(), l.GetAssignee())
 	switch a.Status {
 	case awaitedDone:
@@ -147,7 +154,8 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 	if proto.Equal(old, a) {
 		return false
 	}
-	// The counts of w start at zero whenever the wait resumes, so they include the old record only if it is of this round.
+	// Each time the wait resumes, it begins a new round with counts of zero. So the counts include the old record only if that
+	// record is of this round.
 	if old.GetRound() == w.Round {
 		*countOf(w, old.Status)--
 		if old.Doubtful {
@@ -233,8 +241,8 @@ func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) 
 		return false, 0
 	}
 	// The records of a job's children have an empty wait name, so they sort first. This start skips them.
-	afterMarks := job + "\x00\x01"
-	awaitedTable.on(x.b).index.Ascend(afterMarks, func(_ string, r *Record[*boardpb.Awaited]) bool {
+	afterChildren := job + "\x00\x01"
+	awaitedTable.on(x.b).index.Ascend(afterChildren, func(_ string, r *Record[*boardpb.Awaited]) bool {
 		a := r.newest()
 		if a.Key != job {
 			return false

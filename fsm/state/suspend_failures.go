@@ -66,8 +66,10 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 		return
 	}
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
-		// If the job went on from w only after the fatal wait had begun, forget that it did. The work stays, and is flagged.
-		if w.GoneOnAt > failed.TimesGoneOn && !w.Partial {
+		// The job counts how often it has gone on. failed.TimesGoneOn is that count when the fatal wait began, and w.GoneOnAt is
+		// the count when the job went on from w. If that came later, forget it. The job's work stays, and noteKeptWork flags it.
+		wentOnLater := w.GoneOnAt > failed.TimesGoneOn
+		if wentOnLater && !w.Partial {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = 0
 			x.putJobWait(w)
@@ -94,7 +96,9 @@ func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 	if w.Mended || !leaseinfo.MayBeginAnew(w) {
 		return
 	}
-	recorded, item, job := x.Awaited(w.Key, w.Name, key), x.Lease(key), x.Lease(w.Key)
+	recorded := x.Awaited(w.Key, w.Name, key)
+	item := x.Lease(key)
+	job := x.Lease(w.Key)
 	if recorded == nil || recorded.Status == awaitedDone {
 		return
 	}
@@ -122,8 +126,9 @@ func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
 			x.noteKeptWork(w.Key)
 		}
 		x.forgetDoubtsOf(w)
-		w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
-		w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
+		w.State = waitInterrupted
+		w.UntilTMs, w.OverRev, w.AnsweredGeneration, w.GoneOnAt = 0, 0, 0, 0
+		w.Partial, w.Mended, w.JobRetried = false, false, false
 	}
 	x.putJobWait(w)
 }

@@ -12,9 +12,9 @@ type schedule struct {
 	paused map[string]bool
 	floor  int64 // no board that is not paused has an earlier deadline
 
-	// Nearly every completion changes its board's earliest deadline, so the tree in the field first is updated lazily. It may lag
-	// behind the changes to one board, which is described here. It catches up when somebody reads it, or when another board
-	// changes.
+	// Nearly every completion changes its board's earliest deadline, so schedule.first is updated lazily. changing describes
+	// the one board whose changes schedule.first may lack. The method settle applies them when somebody reads schedule.first,
+	// or when another board changes.
 	changing struct {
 		board string
 		list  *deadlineList // nil: first is up to date
@@ -78,20 +78,22 @@ func (s *schedule) Delete(d Deadline) { s.change(d.Board).Delete(d) }
 // replace exchanges all deadlines of a board. The list may be nil.
 func (s *schedule) replace(board string, list *deadlineList) {
 	s.settle()
-	defer s.follow(board, s.earliest(board))
+	was := s.earliest(board)
 	s.boards[board] = list
 	if list == nil {
 		delete(s.boards, board)
 	}
+	s.follow(board, was)
 }
 
 func (s *schedule) pause(board string, paused bool) {
 	s.settle()
-	defer s.follow(board, s.earliest(board))
+	was := s.earliest(board)
 	s.paused[board] = paused
 	if !paused {
 		delete(s.paused, board)
 	}
+	s.follow(board, was)
 }
 
 func (s *schedule) Min() (Deadline, bool) {
@@ -111,12 +113,13 @@ func (s *schedule) Ascend(from Deadline, each func(Deadline) bool) {
 	// heads holds the next deadline of each board. It is s.first itself until it has to change, and then a copy.
 	for heads := s.first; ; {
 		d, found := heads.Min()
+		if !found {
+			return
+		}
 		pivot := d
 		if d.Before(from) {
-			pivot = from
-		}
-		// A deadline before from is skipped. pivot equals d for any other.
-		if !found || pivot == d && !each(d) {
+			pivot = from // skip d
+		} else if !each(d) {
 			return
 		}
 		if heads == s.first {

@@ -24,8 +24,11 @@ type triggerIndex struct {
 	schedules  int                                         // how many of them are schedules
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
 	catchingUp string                                      // the first trigger that is still handling records older than itself
-	awaited    []*boardpb.Trigger                          // those that an item with --after may wait for; counts and depths may be stale
 	stalls     []*stallWatch
+
+	// awaited lists the triggers that an item with --after may wait for. The index is rebuilt only when a trigger is added, is
+	// removed, or begins or ends catching up. So these records may be stale in fields such as their counts and depths.
+	awaited []*boardpb.Trigger
 }
 
 func (e *encoder) trigger(board string, v *boardpb.Trigger) Sum {
@@ -76,7 +79,8 @@ func (x *Txn) commitTriggers(at uint64) {
 	})
 	commitPlain(x, at, triggerTable, (*encoder).trigger)
 	if outdated {
-		x.b.indexTriggers(false)
+		const recounting = false
+		x.b.indexTriggers(recounting)
 	}
 }
 
@@ -84,7 +88,11 @@ func (x *Txn) commitTriggers(at uint64) {
 // clocks anew, and the schedules are paused.
 func (f *forking) triggers() {
 	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool {
-		return t.Rev > f.then.Rev() || f.carry("trigger", pausedBy(duetime.PausedByFork, withStall(t, nil)), 0)
+		if t.Rev > f.then.Rev() {
+			return true
+		}
+		withoutClock := withStall(t, nil)
+		return f.carry("trigger", pausedBy(duetime.PausedByFork, withoutClock), 0)
 	})
 }
 

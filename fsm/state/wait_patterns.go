@@ -12,20 +12,24 @@ type patternLine struct {
 	numbers []string // the numbers of the waits, as keys of waitTable, in ascending order
 }
 
-// followPatternWait adds a wait to the line of its pattern if there is true. Otherwise it takes the wait out.
-func (b *board) followPatternWait(w *boardpb.Wait, there bool) {
+// followPatternWait adds a wait to the line of its pattern if add is true. Otherwise it takes the wait out.
+func (b *board) followPatternWait(w *boardpb.Wait, add bool) {
 	lines := &b.wanted.byPattern
 	p, _ := ParsePattern(w.Next.Pattern) // checked when it was claimed
 	line := lines.get(p)
 	if line == nil {
-		line, lines.meter = &patternLine{}, b.meter
+		line = &patternLine{}
+		lines.meter = b.meter
 		lines.add(p, line)
 	}
 	number := numberKey(w.Number)
 	at, _ := slices.BinarySearch(line.numbers, number)
-	if there {
+	if add {
 		line.numbers = slices.Insert(line.numbers, at, number)
-	} else if line.numbers = slices.Delete(line.numbers, at, at+1); len(line.numbers) == 0 {
+		return
+	}
+	line.numbers = slices.Delete(line.numbers, at, at+1)
+	if len(line.numbers) == 0 {
 		lines.remove(p)
 	}
 }
@@ -53,18 +57,23 @@ func (x *Txn) PatternWaits() PatternWaits { return PatternWaits{x: x} }
 
 // First is the oldest wait whose pattern matches the key, or nil. If the item has an assignee, only that assignee's waits count.
 func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
-	first, staged, table := "", waitTable.staged(ws.x), waitTable.on(ws.x.b)
-	// passes tells whether to skip a wait: either this Txn has ended it, or its claimant may not have the item.
-	passes := func(number string) bool {
-		if staged.lookup(number) != nil || assignee == "" {
-			return staged.lookup(number) != nil
+	staged := waitTable.staged(ws.x)
+	table := waitTable.on(ws.x.b)
+	first := "" // the lowest number of a wait found so far
+	// skips tells whether to skip a wait: either this Txn has ended it, or its claimant may not have the item.
+	skips := func(number string) bool {
+		if staged.lookup(number) != nil {
+			return true
+		}
+		if assignee == "" {
+			return false
 		}
 		w, _ := table.get(number)
 		return !leaseinfo.InAudience(assignee, leaseinfo.OnDiskOf(ws.x, w.Loop, ws.x.Claimant(Waiter(w), w.TakesAttachments)))
 	}
 	ws.x.b.wanted.byPattern.matching(key, func(line *patternLine) {
 		i := ws.passed[lineFor{line, assignee}]
-		for ; i < len(line.numbers) && passes(line.numbers[i]); i++ {
+		for ; i < len(line.numbers) && skips(line.numbers[i]); i++ {
 			if ws.passed == nil {
 				ws.passed = map[lineFor]int{}
 			}

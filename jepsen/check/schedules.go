@@ -25,7 +25,7 @@ type modelSchedule struct {
 	last     *boardpb.Event       // the newest post
 	lastDue  time.Time
 	lastEnd  boardpb.Kind // how that item ended, if it has
-	wentOn   bool         // it has posted for a due time after the faults had ended
+	wentOn   bool         // the schedule has posted for a due time after the faults had ended
 }
 
 // scheduleCheck is the state of judgeSchedules.
@@ -34,7 +34,7 @@ type scheduleCheck struct {
 	clocksMoved bool
 	schedules   []*modelSchedule
 	inputs      map[string]string // by key, as workers got them
-	met         map[State]int
+	met         map[State]int     // how often the run has reached each state that is worth testing
 	found       []Finding
 }
 
@@ -53,7 +53,8 @@ func judgeSchedules(h *history.History, a *Order) (map[State]int, []Finding) {
 		if at < 0 {
 			continue
 		}
-		s, ends := c.schedules[at], e.Kind == boardpb.Kind_KIND_COMPLETE || e.Kind == boardpb.Kind_KIND_PARK
+		s := c.schedules[at]
+		ends := e.Kind == boardpb.Kind_KIND_COMPLETE || e.Kind == boardpb.Kind_KIND_PARK
 		if e.Kind == boardpb.Kind_KIND_POST {
 			c.judgePost(s, e)
 		} else if ends && e.Key == s.last.GetKey() {
@@ -61,8 +62,8 @@ func judgeSchedules(h *history.History, a *Order) (map[State]int, []Finding) {
 		}
 	}
 	for _, s := range c.schedules {
-		// A run does not wait for a schedule that is due only once a minute, so such a schedule is not judged.
-		if !s.wentOn && s.every < time.Minute {
+		wasAwaited := s.every < time.Minute // a run does not wait for a schedule that is due only once a minute
+		if wasAwaited && !s.wentOn {
 			c.say("Y4", "the schedule %s posted nothing for a time after the heal; its last item is %q", s.name, s.last.GetKey())
 		}
 	}
@@ -82,7 +83,8 @@ func schedulesOf(a *Order) (all []*modelSchedule) {
 		if s == nil {
 			s = &modelSchedule{name: add.Name, prefix: add.Post, postedAt: map[time.Time]uint64{},
 				every: cmp.Or(time.Duration(add.Schedule.EveryMs)*time.Millisecond, time.Minute)}
-			byName[add.Name], all = s, append(all, s)
+			byName[add.Name] = s
+			all = append(all, s)
 		}
 		if paused := len(s.switches)%2 == 1; add.Schedule.Paused != nil && *add.Schedule.Paused != paused {
 			s.switches = append(s.switches, r.Result.Rev)
@@ -123,7 +125,10 @@ func (c *scheduleCheck) judgePost(s *modelSchedule, e *boardpb.Event) {
 	}
 	inRun := due.Sub(c.run.Began)
 	s.wentOn = s.wentOn || c.run.Healed <= inRun && inRun <= c.run.Ended
-	s.postedAt[due], s.last, s.lastDue, s.lastEnd = e.Rev, e, due, boardpb.Kind_KIND_UNSPECIFIED
+	s.postedAt[due] = e.Rev
+	s.last = e
+	s.lastDue = due
+	s.lastEnd = boardpb.Kind_KIND_UNSPECIFIED
 }
 
 // judgeInput checks Y2: an item's input names its schedule and due time, and counts the times missed since the last item.

@@ -43,7 +43,8 @@ func (h *httpCaller) claim(work context.Context, loop string, body members, opts
 	if a.Outcome != "ok" {
 		return nil, res, err
 	}
-	return h.hold(work, a, loop == ""), res, nil
+	heartbeats := loop == ""
+	return h.hold(work, a, heartbeats), res, nil
 }
 
 // addTimeLimit leaves the JSON member out if there is no limit, as a script for an older cluster does.
@@ -57,6 +58,7 @@ func addTimeLimit(body members, limit time.Duration) members {
 // hold makes a lease of a grant.
 func (h *httpCaller) hold(work context.Context, a httpAnswer, heartbeats bool) *httpLease {
 	l := &httpLease{caller: h, grant: a, deadline: a.sent.Add(time.Duration(a.ExpiresIn) * time.Millisecond)}
+	// The call ID in work is that of the claim, so it is cleared for the lease's later requests.
 	work, l.letGo = context.WithCancel(context.WithValue(work, callID{}, nil))
 	l.ctx, l.lose = context.WithCancelCause(work)
 	l.expiry = time.AfterFunc(time.Until(l.deadline), func() { l.lose(errOwnClock) })
@@ -74,7 +76,8 @@ func (l *httpLease) sendHeartbeats(work context.Context, node int) {
 		go func(node int) {
 			ctx, cancel := context.WithTimeout(work, l.Duration())
 			defer cancel()
-			l.observe(l.caller.try(ctx, node, l.heartbeat()), true)
+			const renews = true
+			l.observe(l.caller.try(ctx, node, l.heartbeat()), renews)
 		}(node)
 	}
 }
@@ -103,7 +106,8 @@ func (l *httpLease) observe(a httpAnswer, renews bool) {
 
 func (l *httpLease) call(ctx context.Context, r httpRequest) (*boardpb.Result, error) {
 	a := l.caller.call(ctx, r)
-	l.observe(a, r.fresh)
+	renews := r.fresh // claims are fresh too, but they do not go through this method
+	l.observe(a, renews)
 	return a.result()
 }
 
@@ -141,14 +145,16 @@ func (l *httpLease) completeAndClaim(work context.Context, done client.Done, pat
 	a := l.caller.call(ctx, post(l.route("complete"), addTimeLimit(
 		members{"result": json.RawMessage(done.Result), "results_key": done.ResultsKey, "next": pattern, "ttl_ms": opts.Duration.Milliseconds()},
 		opts.TimeLimit)))
-	l.observe(a, false)
+	const renews = false
+	l.observe(a, renews)
 	res, err := a.result()
 	if err != nil || a.Claim == nil || a.Claim.Lease == "" {
 		return nil, res, err
 	}
 	a.Claim.sent = a.sent
 	res.Results = []*boardpb.Result{{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Claim.Key, Generation: a.Claim.Generation}}
-	return l.caller.hold(work, *a.Claim, true), res, nil
+	const heartbeats = true
+	return l.caller.hold(work, *a.Claim, heartbeats), res, nil
 }
 
 func (l *httpLease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {

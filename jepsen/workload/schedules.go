@@ -123,10 +123,12 @@ func (r *schedulesRun) meddle(ctx context.Context) error {
 	o := r.operator
 	load, cancel := o.env.loading(ctx)
 	defer cancel()
-	// A pause is always followed by a resume, even after the load has ended.
-	for paused := true; load.Err() == nil || !paused; paused = !paused {
+	// The rounds pause and resume in turn. A round that resumes runs even after the load has ended, so the schedule never stays paused.
+	for pauses := true; load.Err() == nil || !pauses; pauses = !pauses {
 		rest(load, time.Duration(1+o.dice.Int64N(int64(operatorPause))))
-		if err := errors.Join(r.setPaused(ctx, pausedSchedule, paused), o.add(ctx, r.all[o.dice.IntN(len(r.all))])); err != nil {
+		switchErr := r.setPaused(ctx, pausedSchedule, pauses)
+		addErr := o.add(ctx, r.all[o.dice.IntN(len(r.all))])
+		if err := errors.Join(switchErr, addErr); err != nil {
 			return err
 		}
 	}
@@ -153,7 +155,7 @@ func (r *schedulesRun) attempt(ctx context.Context, w *claimant) {
 	}
 	defer lease.LetGo()
 	var input terms.ScheduledInput
-	_ = json.Unmarshal(lease.Value(), &input) // Y2 objects to an input that cannot be read
+	_ = json.Unmarshal(lease.Value(), &input) // the checker's rule Y2 reports an input that cannot be read
 	r.lastDue.Store(input.Trigger, input.Due)
 	switch {
 	case input.Trigger == parkedSchedule:

@@ -14,7 +14,8 @@ export async function* readKeys<Row>(session: Session, pattern: string, values: 
       throw withHint(error, "begin again, and await the whole list before you work on its rows");
     });
     const isEmpty = !page.keys.length && !page.cursor && !query.cursor;
-    if (isEmpty && /^[^*]*[^*/]$/.test(pattern)) {
+    const isPlainName = /^[^*]*[^*/]$/.test(pattern); // it has no star, and does not end with a slash
+    if (isEmpty && isPlainName) {
       session.warnSeldom("part of a name", `no key is at or below ${pattern}: write "${pattern}*" for the names that begin with it`);
     }
     yield* page.keys;

@@ -21,17 +21,17 @@ func postsToName(r refusal) bool {
 	return r.Verb == "post" && ofPlainKey(r) && !strings.Contains(r.Key, "/")
 }
 
-// NewNamespace chooses the namespace that lets a command write a key, and overlaps none that begins with the same
-// segment. The mode is "" for a read.
+// NewNamespace chooses a new namespace that lets a command write a key. It chooses a pattern that does not overlap the
+// declared namespaces under the key's first segment. The mode is "" for a read.
 func NewNamespace(verb, key string, declared []*boardpb.Namespace) (pattern, mode string) {
 	mode = map[string]string{"append": "append", "set": "shared", "mutate": "shared", "post": "leased", "claim": "leased", "run": "leased"}[verb]
 	if mode == "" {
 		return "", ""
 	}
-	head, _, below := strings.Cut(key, "/")
+	head, _, hasSlash := strings.Cut(key, "/")
 	// below says that the namespace must cover the keys below head. A post always needs that, or its queue could hold only one
 	// item.
-	below = below || verb == "post"
+	below := hasSlash || verb == "post"
 	var related []*boardpb.Namespace
 	for _, ns := range declared {
 		if strings.HasPrefix(ns.Pattern, head+"/") {

@@ -58,19 +58,21 @@ func (s source) has(p *boardpb.Posted) bool {
 func NewReader(b *state.Board, q Query) *Reader {
 	r := &Reader{b: b}
 	var held []*boardpb.Lease
-	job, loop := q.Job, b.Loop(q.HeldBy)
+	job := q.Job
+	loop := b.Loop(q.HeldBy)
 	// A worker's loop (its session) that names no job reads as the job of the first item that it holds.
 	ofWorker := job == nil && loop.GetProcess().GetWorkerId() != ""
 	if loop.GetPrincipal() == q.Name && (ofWorker || b.HasItemMessages()) {
-		if held = heldItems(b, loop); ofWorker && len(held) > 0 {
+		held = heldItems(b, loop)
+		if ofWorker && len(held) > 0 {
 			job = &boardpb.AttemptRef{Key: held[0].Key}
 		}
 	}
 	if job != nil && b.AtLevel(state.Level4) {
 		l := b.Lease(job.Key)
 		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
+			r.Job = &boardpb.AttemptRef{Key: job.Key, Generation: generation}
 			// Only the item's latest attempt gets messages. An earlier one has an empty inbox.
-			r.Job = (&boardpb.AttemptRef{Key: job.Key, Generation: generation})
 			if generation == l.Generation {
 				r.addJob(q, l, held)
 			}
@@ -95,10 +97,15 @@ func heldItems(b *state.Board, loop *boardpb.Loop) (items []*boardpb.Lease) {
 	return items
 }
 
+// begin sets where the reader starts: at the position in the query if it has one, and otherwise at the given stored position.
 func (r *Reader) begin(q Query, position uint64, ahead []uint64) {
-	r.Position, r.After, r.Ahead = position, position, ahead
+	r.Position = position
+	r.After, r.Ahead = position, ahead
 	if q.After != nil {
-		r.After, r.Ahead = *q.After, *cmp.Or(q.ReadAhead, new([]uint64))
+		r.After, r.Ahead = *q.After, nil
+		if q.ReadAhead != nil {
+			r.Ahead = *q.ReadAhead
+		}
 	} else if planted.Bug("M59") && position > 0 { // a deliberate bug, which only test builds can switch on
 		r.After++
 	}
@@ -111,48 +118,61 @@ func notFrom(l *boardpb.Lease) func(*boardpb.Posted) bool {
 	}
 }
 
+// addJob sets the sources of the job that works on l. They are the messages to all and to its name since l was granted, and those
+// to l and to the other items of its batch.
 func (r *Reader) addJob(q Query, l *boardpb.Lease, batch []*boardpb.Lease) {
 	at := r.b.AttemptPosition(l)
 	r.begin(q, at.GetSequence(), at.GetPresentAbove())
-	recent, fromOthers := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }, notFrom(l)
-	r.sources = []source{{state.AddressOfAll, r.After, r.Ahead, recent, fromOthers},
-		{state.AddressOfName(q.Name), r.After, r.Ahead, recent, func(p *boardpb.Posted) bool {
-			// A reply is for whoever asked. If the board knows the asker's item, the reply arrives through that item's address, and not
-			// here.
-			asked := r.b.Message(p.Message.Parent).GetMessage()
-			if !fromOthers(p) {
-				return false
-			}
-			if asked.GetAuthor().GetId() != q.Name {
-				return true
-			}
-			loopMayHaveAsked := asked.Loop == "" || asked.Loop == l.Loop
-			return asked.FromItem == nil && recent(asked) && loopMayHaveAsked
-		}}}
+	recent := func(m *boardpb.Message) bool { return leaseinfo.SentSinceGrant(l, m) }
+	fromOthers := notFrom(l)
+	isForThisJob := func(p *boardpb.Posted) bool {
+		asked := r.b.Message(p.Message.Parent).GetMessage()
+		if !fromOthers(p) {
+			return false
+		}
+		if asked.GetAuthor().GetId() != q.Name {
+			return true
+		}
+		// p is a reply, so it is only for the job that asked. If the board knows the asker's item, the reply arrives through that
+		// item's address, and not here.
+		loopMayHaveAsked := asked.Loop == "" || asked.Loop == l.Loop
+		return asked.FromItem == nil && recent(asked) && loopMayHaveAsked
+	}
+	r.sources = []source{
+		{address: state.AddressOfAll, after: r.After, ahead: r.Ahead, recent: recent, takes: fromOthers},
+		{address: state.AddressOfName(q.Name), after: r.After, ahead: r.Ahead, recent: recent, takes: isForThisJob},
+	}
 	for _, item := range append(batch, l) {
-		r.sources = append(r.sources, source{state.AddressOfItem(leaseinfo.RefOfItem(item)), r.After, r.Ahead, nil, fromOthers})
+		address := state.AddressOfItem(leaseinfo.RefOfItem(item))
+		r.sources = append(r.sources, source{address: address, after: r.After, ahead: r.Ahead, takes: fromOthers})
 	}
 }
 
+// addSession sets the sources of a session: the messages to all, to its name, and to the items that it holds.
 func (r *Reader) addSession(q Query, held []*boardpb.Lease) {
 	b := r.b
 	position, _ := b.ReadPositions(q.Name)
 	r.begin(q, position, b.ReadAhead(q.Name))
-	all := source{state.AddressOfAll, r.After, r.Ahead, nil, func(p *boardpb.Posted) bool {
+	fromOthers := func(p *boardpb.Posted) bool {
 		return p.Message.Author.GetId() != q.Name || p.Message.Loop != cmp.Or(q.Loop, q.HeldBy)
-	}}
+	}
+	all := source{address: state.AddressOfAll, after: r.After, ahead: r.Ahead, takes: fromOthers}
 	if loop := b.Loop(q.Loop); loop != nil {
 		all.recent = func(m *boardpb.Message) bool { return m.WallMs >= loop.OpenedWallMs-lateSessionMs }
 	}
-	r.sources = []source{all, {state.AddressOfName(q.Name), r.After, r.Ahead, nil, func(p *boardpb.Posted) bool { return IsForSession(b, p, q.Name, q.Loop) }}}
+	isForThisSession := func(p *boardpb.Posted) bool { return IsForSession(b, p, q.Name, q.Loop) }
+	r.sources = []source{all, {address: state.AddressOfName(q.Name), after: r.After, ahead: r.Ahead, takes: isForThisSession}}
 	for _, l := range held {
 		at := b.AttemptPosition(l)
-		s := source{state.AddressOfItem(leaseinfo.RefOfItem(l)), at.GetSequence(), at.GetPresentAbove(), nil, notFrom(l)}
+		s := source{address: state.AddressOfItem(leaseinfo.RefOfItem(l)), after: at.GetSequence(), ahead: at.GetPresentAbove(),
+			takes: notFrom(l)}
 		if q.AfterHeld != nil {
 			s.after, s.ahead = *q.AfterHeld, nil
 		}
-		if len(r.Held) < leaseinfo.MaxMarkedAttempts && r.next(s, s.after) != nil { // the others come once these are read
-			r.sources, r.Held = append(r.sources, s), append(r.Held, &boardpb.AttemptRef{Key: l.Key, Generation: l.Generation})
+		// Take only items with unread messages, up to a limit. Further items get their turn once those messages are read.
+		if len(r.Held) < leaseinfo.MaxMarkedAttempts && r.next(s, s.after) != nil {
+			r.sources = append(r.sources, s)
+			r.Held = append(r.Held, &boardpb.AttemptRef{Key: l.Key, Generation: l.Generation})
 		}
 	}
 }
@@ -165,6 +185,7 @@ func (r *Reader) next(s source, after uint64) *boardpb.Posted {
 	return p
 }
 
+// first returns the oldest message of a source. If s.recent is set, it first moves s.after past the messages that are not recent.
 func (r *Reader) first(s source) *boardpb.Posted {
 	if s.recent != nil {
 		r.b.NewestMessagesTo(s.address, func(p *boardpb.Posted) bool {
@@ -217,8 +238,11 @@ func (r *Reader) AnyAfterRev(rev uint64) bool {
 // IsForSession tells whether a message to a name concerns one loop (session) of that name. All messages do, except those that the loop
 // has sent, and replies that another active loop of the name will read. If loop is "", there is no exception.
 func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
-	if loop == "" || p.Message.Loop == loop {
-		return loop == ""
+	if loop == "" {
+		return true
+	}
+	if p.Message.Loop == loop {
+		return false
 	}
 	parent := b.Message(p.Message.Parent).GetMessage()
 	return parent.GetAuthor().GetId() != name || parent.Loop == loop || b.Loop(parent.Loop).GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE

@@ -46,21 +46,23 @@ func Sources(l *boardpb.Lease) iter.Seq[Source] {
 // IsPattern tells whether the source can stand for many items.
 func (s Source) IsPattern() bool { return strings.Contains(s.Name, "*") }
 
-// Includes tells whether item, which may be nil, is really what s refers to. user is the item that has s as a source. The caller has
-// checked that the key matches.
-func (s Source) Includes(user, item *boardpb.Lease) bool {
+// Includes tells whether item, which may be nil, is really what s refers to. dependent is the item that has s as a source. The
+// caller has checked that the key matches.
+func (s Source) Includes(dependent, item *boardpb.Lease) bool {
 	switch s.Link {
-	// The prerequisite must have been posted before user named it. A later item under that key is a different one.
+	// The prerequisite must have been posted before dependent named it. A later item under that key is a different one.
 	case Needs:
-		return item.GetPosted() && item.PostedPos < max(user.PostedPos, user.NeedsPos)
+		return item.GetPosted() && item.PostedPos < max(dependent.PostedPos, dependent.NeedsPos)
 	// An item that comes after the same key or pattern is left out, or the two would wait for each other.
 	case After:
 		return item.GetPosted() && !slices.Contains(item.After, s.Name)
 	}
-	return item != nil && item.Generation == user.Lineage.GetCauseGeneration()
+	// The link is Trigger. The item must still be at the attempt that fired the trigger.
+	return item != nil && item.Generation == dependent.Lineage.GetCauseGeneration()
 }
 
-// Change edits the lineage of a copy of an item. The edit gets a copy too, whose Gaps are not nil.
+// Change replaces the lineage of l, which must be the caller's own copy of an item. It passes edit a copy of the lineage, in which
+// Gaps is never nil. Gaps or a lineage that end up empty are stored as nil.
 func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
 	v := cmp.Or(proto.CloneOf(l.Lineage), &boardpb.Lineage{})
 	v.Gaps = cmp.Or(v.Gaps, &boardpb.InputGaps{})
@@ -119,10 +121,12 @@ func HasDoubtfulResult(l *boardpb.Lease) bool {
 	return lackedInput || cmp.Or(gaps.GetDoubtfulSource(), l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
 }
 
-// RootPos is the place in the order of posting of an item, or of the first one that has led to it through triggers.
+// RootPos is an item's place in the order of posting. If a chain of triggers has led to the item, it is the place of the item
+// that began the chain.
 func RootPos(l *boardpb.Lease) uint64 { return cmp.Or(l.GetLineage().GetRootPos(), l.GetPostedPos()) }
 
-// StatusRev is the rev at which a done, parked or cancelled item ended, or a held one with needs or after was granted.
+// StatusRev is the rev at which a done, parked or cancelled item ended. For a held item that has Needs or After, it is the rev
+// of the grant.
 func StatusRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetStatusRev(), l.Rev) }
 
 // FeederCounts counts the feeders of a pattern: unfinished items whose completion would make triggers post items into

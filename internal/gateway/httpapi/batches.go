@@ -97,16 +97,19 @@ func finishBatch(q *request, in *struct {
 	if in.Next == "" && in.nextBatch != (nextBatch{}) {
 		return nil, badRequest("next", "name a pattern in next", "count, ttl_ms, max_attempts, time_limit_ms and retries_alone are for the claim of the next items")
 	}
-	endings, handles := make([]lease.Ending, len(in.Items)), make([]lease.Handle, len(in.Items))
+	endings := make([]lease.Ending, len(in.Items))
+	handles := make([]lease.Handle, len(in.Items))
 	reports := make([]*report, len(in.Items))
 	for i, item := range in.Items {
 		var err error
 		if endings[i], err = q.parseEnding(fmt.Sprintf("items[%d]", i), item); err != nil {
 			return nil, err
 		}
-		handles[i], reports[i] = endings[i].Handle, item.report()
+		handles[i] = endings[i].Handle
+		reports[i] = item.report()
 	}
-	if len(endings) <= lease.MaxBatch { // a longer list is refused below, and must not cost a read for each log first
+	// attachReports may make a read for each item's log. That would be wasted on a longer list, which FinishBatch refuses.
+	if len(endings) <= lease.MaxBatch {
 		if err := q.attachReports(handles, reports); err != nil {
 			return nil, err
 		}
@@ -129,7 +132,8 @@ func finishBatch(q *request, in *struct {
 func (q *request) parseEnding(field string, in ending) (e lease.Ending, err error) {
 	ways := 0
 	if in.Complete != nil {
-		ways, e.Complete = ways+1, in.Complete.op()
+		ways++
+		e.Complete = in.Complete.op()
 	}
 	if in.Fail != nil {
 		ways++
@@ -182,7 +186,7 @@ func (q *request) outcomesJSON(handles []lease.Handle, results []*boardpb.Result
 		if res.Outcome != boardpb.Outcome_OUTCOME_OK {
 			refused++
 		}
-		if res.Key == "" { // several items may share this refusal
+		if res.Key == "" { // several items may share this Result, so the key is set in a copy
 			res = proto.CloneOf(res)
 			res.Key = handles[i].Key
 		}

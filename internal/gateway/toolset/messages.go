@@ -60,7 +60,8 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 			res, err = w.Send(keyed, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0)), Item: a.job().GetKey()})
 			return err
 		}, func() error {
-			absent, ended = a.absent(ctx, to.Names), readmarks.EndedItems(ctx, a.board(), to.Keys)
+			absent = a.absent(ctx, to.Names)
+			ended = readmarks.EndedItems(ctx, a.board(), to.Keys)
 			return nil
 		})
 	})
@@ -130,7 +131,8 @@ func (a *Agent) markShown(ctx context.Context, rows []*wirepb.ProjectRow) lines 
 	if err != nil {
 		return lines{notMarked}
 	}
-	a.Listener.read(marks.ThroughMessage, marks.Messages, true)
+	const storedOnBoard = true
+	a.Listener.read(marks.ThroughMessage, marks.Messages, storedOnBoard)
 	return nil
 }
 
@@ -147,11 +149,12 @@ func (a *Agent) awaitInbox(ctx context.Context, opts client.InboxOptions) (*wire
 }
 
 // markRead marks the messages up to through as read. It does so on the board, for the agent's name and items,
-// and in the session's Listener. With a Listener, a failure on the board is not an error.
+// and in the Listener, which remembers what this session has been told. With a Listener, a failure on the board is not an error.
 func (a *Agent) markRead(ctx context.Context, page *wirepb.InboxAnswer, through uint64) error {
 	_, err := a.board().MarkPageRead(ctx, page, through)
 	if a.Listener != nil {
-		a.Listener.read(through, nil, err == nil)
+		storedOnBoard := err == nil
+		a.Listener.read(through, nil, storedOnBoard)
 		return nil
 	}
 	return err
@@ -201,12 +204,13 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	return ok("%s", out)
 }
 
+// from returns from_byte, limited to the length of a message.
 func (in inboxInput) from(row *wirepb.ProjectRow) int {
 	return int(min(max(in.FromByte, 0), float64(len(row.Message.Content))))
 }
 
 // strayOffset reports whether from_byte is left over from another message. Such an offset must not
-// hide text which is then marked as read.
+// hide text which is then marked as read. An offset counts as left over if the message fits into one answer, or ends before it.
 func (in inboxInput) strayOffset(row *wirepb.ProjectRow) bool {
 	_, whole := describeInbox([]*wirepb.ProjectRow{row}, 0)
 	return in.from(row) > 0 && (whole > 0 || in.from(row) == len(row.Message.Content))
@@ -214,13 +218,15 @@ func (in inboxInput) strayOffset(row *wirepb.ProjectRow) bool {
 
 // showPart shows as much of a long message as surely fits into an answer.
 func (in inboxInput) showPart(row *wirepb.ProjectRow) (*client.Observation, error) {
-	m, from, same := row.Message, in.from(row), ""
+	m := row.Message
+	from := in.from(row)
+	messageArgument := ""
 	if in.Message > 0 {
-		same = fmt.Sprintf("message %d and ", m.Sequence)
+		messageArgument = fmt.Sprintf("message %d and ", m.Sequence)
 	}
 	end := runeStart(m.Content, from+messageBytes/escapedSize)
 	return ok("%s\nThis message is long. For the rest, call bb_inbox with %sfrom_byte %d",
-		modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), same, end)
+		modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), messageArgument, end)
 }
 
 // readExchange shows a message and its answers, such as another agent's question to a person.
@@ -241,7 +247,8 @@ func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) 
 	if whole == 0 {
 		return in.showPart(cited.Row)
 	}
-	out, shown := lines{modeltext.Fence(text)}, rows[:whole]
+	out := lines{modeltext.Fence(text)}
+	shown := rows[:whole]
 	switch {
 	case len(answers.Rows) == 0:
 		out.add("Nobody has answered it yet.")
@@ -250,7 +257,7 @@ func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) 
 	case answers.More > 0:
 		out.add("%d more answers are left out.", answers.More)
 	}
-	if in.strayOffset(cited.Row) {
+	if in.strayOffset(cited.Row) { // the offset has hidden some of the first message, so that one stays unread
 		shown = shown[1:]
 	}
 	return ok("%s", append(out, a.markShown(ctx, shown)...))
@@ -276,7 +283,9 @@ func describeInbox(rows []*wirepb.ProjectRow, from int) (text string, whole int)
 		}
 		one := describeMessage(row.Message, content)
 		room -= len(fence.Lines(one))
-		if room < 0 && (len(out) > 0 || len(content) > messageBytes/escapedSize) {
+		// A first message that showPart would show in one piece counts as whole, even if it takes a little too much room.
+		isShortFirst := len(out) == 0 && len(content) <= messageBytes/escapedSize
+		if room < 0 && !isShortFirst {
 			break
 		}
 		out = append(out, one)

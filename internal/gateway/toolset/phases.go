@@ -17,8 +17,10 @@ import (
 )
 
 func phaseTools() []Tool {
-	phase, generation := param{"phase", aName, ""}, param{"generation", aNumber, "of your lock"}
+	phase := param{"phase", aName, ""}
+	generation := param{"generation", aNumber, "of your lock"}
 	versionRead := param{"version_read", aNumber, "the version that your data is based on; 0 at first"}
+	// The number before each list of params says how many of them, from the first on, are required.
 	return []Tool{
 		define("phase_read", Reads, "Read a phase, which is one stage of a long job, or list the phases if you name none. "+
 			"Another agent's data may be hidden until its phase is completed; give wait to wait for that.",
@@ -67,12 +69,13 @@ func readPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 	from := runeStart(data, int(min(in.FromByte, float64(len(data)))))
 	text, _ := modeltext.Fit(pageBytes, pageBytes/8, func(room int) (string, error) {
 		to := runeStart(data, from+room)
-		// The data comes first if the description is so long that the answer may be cut.
-		about, part := describePhase(row), "data:\n"+indent(data[from:to])
-		if len(about) > pageBytes {
-			about, part = part, about
+		about := describePhase(row)
+		part := "data:\n" + indent(data[from:to])
+		body := about + "\n" + part
+		if len(about) > pageBytes { // so long an answer may be cut, so the data comes first
+			body = part + "\n" + about
 		}
-		text := modeltext.Fence(about + "\n" + part)
+		text := modeltext.Fence(body)
 		if to < len(data) {
 			text += fmt.Sprintf("\nThe data has %d bytes. For more, call phase_read with from_byte %d", len(data), to)
 		}
@@ -169,7 +172,9 @@ func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 	err := a.inLoop(ctx, func(loop *client.Loop) (err error) {
 		op := &boardpb.PhaseLock{Phase: in.Phase, DurationMs: in.TTL.orDefault()}
 		res, err = accepted(loop.Do(client.WithIdempotencyKey(ctx, a.Key), &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}}))
-		h.Incarnation, h.Loop, h.Generation = loop.Board().Incarnation(), loop.ID(), res.GetGeneration()
+		h.Incarnation = loop.Board().Incarnation()
+		h.Loop = loop.ID()
+		h.Generation = res.GetGeneration()
 		return err
 	})
 	if err != nil {

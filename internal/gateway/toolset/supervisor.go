@@ -17,6 +17,7 @@ import (
 
 func supervisorTools() []Tool {
 	phase := param{"phase", aString, "default: all"}
+	// The number before each list of params says how many of them, from the first on, are required.
 	return []Tool{
 		define("phase_audit", Reads, "List who did what to the phases, the oldest first, with refused commands too.",
 			0, []param{phase, {"after", aNumber, "continues the list"}}, auditPhases),
@@ -59,8 +60,10 @@ func auditPhases(ctx context.Context, a *Agent, in auditInput) (*client.Observat
 func describeAuditRecord(r *boardpb.AuditRecord) string {
 	line := fmt.Sprintf("- %d %s %s %s by %s: %s, version %d to %d", r.Number, time.UnixMilli(r.WallMs).UTC().Format(time.RFC3339),
 		word(r.Operation, "AUDIT_OPERATION_"), r.Phase, r.Agent, word(r.Status, "AUDIT_STATUS_"), r.VersionBefore, r.VersionAfter)
-	return line + strings.TrimSuffix(", "+repeated("%d times", r.Count)+repeated("strategy %s", r.Strategy)+
-		repeated("keys %s", strings.Join(r.KeysModified, " "))+repeated("and %d more", r.KeysOmitted)+repeated("reason: %s", r.Reason), ", ")
+	// repeated formats a value and adds ", ", or returns "" for a zero value.
+	details := repeated("%d times", r.Count) + repeated("strategy %s", r.Strategy) +
+		repeated("keys %s", strings.Join(r.KeysModified, " ")) + repeated("and %d more", r.KeysOmitted) + repeated("reason: %s", r.Reason)
+	return line + strings.TrimSuffix(", "+details, ", ")
 }
 
 type conflictsInput struct {
@@ -83,11 +86,12 @@ func listConflicts(ctx context.Context, a *Agent, in conflictsInput) (*client.Ob
 	if to := runeStart(first, from+pageBytes); to < len(first) {
 		return ok("%s\n%s%sfrom_byte %d", modeltext.Fence(first[from:to]), again, repeated("after %s", in.After), to)
 	}
-	rows, next := lines{first[from:]}, page.Next
-	for i, c := range page.Conflicts[1:] {
-		row := describeConflict(c)
+	rows := lines{first[from:]}
+	next := page.Next
+	for i := 1; i < len(page.Conflicts); i++ {
+		row := describeConflict(page.Conflicts[i])
 		if len(rows.String())+len(row) > pageBytes {
-			next = page.Conflicts[i].Id
+			next = page.Conflicts[i-1].Id // the next call goes on after the last conflict that is shown
 			break
 		}
 		rows.add("%s", row)

@@ -27,6 +27,7 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	var me string
 	var who *wirepb.WhoAnswer
 	var locks *wirepb.LocksAnswer
+	// ifOffered drops an error which only says that this node, board or token does not offer the read.
 	ifOffered := func(err error) error {
 		if errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrWrongMode) {
 			return nil
@@ -70,14 +71,15 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	return out, nil
 }
 
-// describeWaits says which failed items wait for a retry. The rows are quoted because they have the
-// words of jobs, and the advice stands outside them.
+// describeWaits says which failed items wait for a retry. The rows contain text that jobs wrote, so they are quoted as
+// untrusted. The advice stands outside the quotation.
 func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	var rows lines
 	var pauses, ridesOut bool
 	for _, w := range waits.GetGroups() {
 		rows.add("- %s; %s", attempttext.Waiting(w), attempttext.LastFailure(w))
-		pauses, ridesOut = pauses || w.Pausing > 0, ridesOut || w.RidesOut
+		pauses = pauses || w.Pausing > 0
+		ridesOut = ridesOut || w.RidesOut // the items' last attempts wait for an outage to end
 	}
 	if len(rows) > 0 {
 		out.add("Failed items that wait:\n%s", quotedRows(rows, waits.Unlisted > 0))
@@ -91,8 +93,8 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	return out
 }
 
-// describePausingSlots notes the workers that still pause after a failure. It follows a retry that
-// has succeeded, so a failed read costs only the note.
+// describePausingSlots notes the workers that still pause after a failure. The note is added to the answer of a retry that
+// has succeeded, so a failed read is no error and only leaves the note out.
 func (a *Agent) describePausingSlots(ctx context.Context, pattern string) (out lines) {
 	workers, _, _ := a.board().Workers(ctx, &wirepb.WorkersQuery{Pattern: pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
 	if text := attempttext.PausingSlots(workers); text != "" {

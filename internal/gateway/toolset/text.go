@@ -23,7 +23,8 @@ func (l *lines) add(format string, args ...any) { *l = append(*l, fmt.Sprintf(fo
 
 func (l lines) String() string { return strings.Join(l, "\n") }
 
-// repeated words an argument that the next call needs again, or returns "" if it was left out.
+// repeated formats an argument that the next call needs again, and adds ", ". It returns "" for the zero value, which means that
+// the argument was left out.
 func repeated[T comparable](format string, value T) string {
 	var zero T
 	if value == zero {

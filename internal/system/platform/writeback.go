@@ -4,8 +4,8 @@ import "os"
 
 const (
 	writebackBytes = 1 << 20
-	cachedBytes    = 64 << 20 // a file of this size stays in the page cache, since a job is about to read it
-	unwrittenBytes = 8 << 20  // beyond that size, so much may be on its way to the disk before a write waits
+	cachedBytes    = 64 << 20 // so much of a file's start stays in the page cache, since a job is about to read it
+	unwrittenBytes = 8 << 20  // past that start, a write waits if more than this is still on its way to the disk
 )
 
 // SteadyWriter fills a new file, and makes the kernel write it to the disk a little at a time. The kernel would otherwise
@@ -18,11 +18,13 @@ type SteadyWriter struct {
 
 func (w *SteadyWriter) Write(data []byte) (int, error) {
 	n, err := w.File.Write(data)
-	for w.written += int64(n); err == nil && w.written-w.flushed >= writebackBytes; w.flushed += writebackBytes {
+	w.written += int64(n)
+	for err == nil && w.written-w.flushed >= writebackBytes {
 		startWriteback(w.File, w.flushed, writebackBytes)
 		if behind := w.flushed - unwrittenBytes; behind >= cachedBytes {
 			err = Uncache(w.File, behind, writebackBytes)
 		}
+		w.flushed += writebackBytes
 	}
 	return n, err
 }

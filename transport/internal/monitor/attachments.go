@@ -16,7 +16,8 @@ func storeWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	said := map[string]bool{}
 	for _, n := range nodes {
 		if problem := n.Attachments.GetProblem(); !said[problem] && n.Attachments.GetDetail() != "" {
-			said[problem], warnings = true, append(warnings, n.Attachments.Detail)
+			said[problem] = true
+			warnings = append(warnings, n.Attachments.Detail)
 		}
 		for _, risk := range n.Attachments.GetRisks() {
 			if !slices.Contains(warnings, risk) {
@@ -48,7 +49,8 @@ func graceNotes(view *state.View, nodes []*wirepb.NodeState) (notes []string) {
 	}
 	grace := time.Duration(view.AttachmentGraceMs()) * time.Millisecond
 	for _, n := range nodes {
-		b, now := n.Backups, time.UnixMilli(n.WallMs)
+		b := n.Backups
+		now := time.UnixMilli(n.WallMs)
 		kept := time.Duration(b.GetEveryMs()*int64(b.GetKeep())) * time.Millisecond
 		which := "the backups in " + b.GetDirectory() + " may lose files at that age"
 		if age := now.Sub(time.UnixMilli(b.GetOldestWallMs())); b.GetOldestFile() != "" && age > grace {

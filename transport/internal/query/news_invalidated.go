@@ -24,7 +24,7 @@ func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.Invalidated
 		return nil
 	}
 	usedIn := map[string]string{}
-	if written, enough := n.writtenAfter(afterRev); enough {
+	if written, cheapWayIsEnough := n.writtenAfter(afterRev); cheapWayIsEnough {
 		for _, ref := range written {
 			n.noteUse(n.b.HeaderByRef(ref), afterRev, usedIn)
 		}
@@ -82,7 +82,8 @@ func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]strin
 func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 	left := recentEvents
 	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
-		enough, left = e.Rev <= rev, left-1
+		left--
+		enough = e.Rev <= rev
 		if !enough && n.caller.wrote(e) {
 			refs = append(refs, state.EntryRef(&boardpb.Entry{Key: e.Key, Version: e.Version}))
 		}
@@ -100,7 +101,8 @@ func (n news) eachCiting(ref string, seen map[string]bool, each func(*boardpb.En
 				each(e)
 			}
 			if !seen[citing] {
-				seen[citing], queue = true, append(queue, citing)
+				seen[citing] = true
+				queue = append(queue, citing)
 			}
 			return true
 		})
@@ -112,6 +114,7 @@ func (n news) standsBy(e *boardpb.Entry) bool {
 	if e.Triggered || !n.caller.wrote(e) || !n.b.Scope().Reaches(e.Key) {
 		return false
 	}
+	// A record without a mark rests on nothing invalidated. One that is invalidated itself counts as withdrawn.
 	if m := n.b.Mark(e); m == nil || m.Invalidation != nil {
 		return false
 	}
@@ -126,6 +129,7 @@ func (n news) standsBy(e *boardpb.Entry) bool {
 // claimed. The answer to the claim has already reported earlier invalidations.
 func (n news) findInHeldItems(afterRev uint64, usedIn map[string]string) {
 	var held []*boardpb.Lease
+	// A caller with a session of its own (a loop) has that session's leases. Another caller may still work on one item, as a job does.
 	if n.b.Loop(n.loop).GetPrincipal() == n.name {
 		_, held, _, _ = board.LoopByID(n.b, n.loop, 0, "") // the loop exists
 	} else if n.caller.item.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {

@@ -28,7 +28,7 @@ type waitsPage struct {
 	out   *wirepb.WaitsAnswer
 
 	rows, bytes int
-	last        string
+	last        string // the position of the last row, after which the next page goes on
 }
 
 func readWaits(b *state.Board, q *wirepb.WaitsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -61,14 +61,19 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: q.Key, Field: "name",
 				Message: fmt.Sprintf("%s has no wait named %.256q", q.Key, q.Name), Hint: hint.Shell(list), HintWording: list}
 		}
-		p.out.Waits = append(p.out.Waits, presentJobWait(b, w, q.Generation > 0))
-		b.AwaitedItems(q.Key, q.Name, q.After, func(a *boardpb.Awaited) bool { return p.addItem(a, w.State == boardpb.JobWait_STATE_OVER) })
+		readerIsJob := q.Generation > 0
+		p.out.Waits = append(p.out.Waits, presentJobWait(b, w, readerIsJob))
+		waitIsOver := w.State == boardpb.JobWait_STATE_OVER
+		b.AwaitedItems(q.Key, q.Name, q.After, func(a *boardpb.Awaited) bool { return p.addItem(a, waitIsOver) })
 	case wirepb.WaitsQuery_LIST_CHILDREN:
-		b.AwaitedItems(q.Key, "", q.After, func(mark *boardpb.Awaited) bool { return p.addItem(mark, false) })
+		// The children are stored like a wait with the name "".
+		b.AwaitedItems(q.Key, "", q.After, func(child *boardpb.Awaited) bool { return p.addItem(child, itemAsItIsNow) })
 	default:
-		p.out.Parents, p.out.Unawaited = question.Parents(b, q.Key), question.WhyUnawaited(b, b.Lease(q.Key))
+		const readerIsJob = false
+		p.out.Parents = question.Parents(b, q.Key)
+		p.out.Unawaited = question.WhyUnawaited(b, b.Lease(q.Key))
 		b.JobWaits(q.Key, q.After, func(w *boardpb.JobWait) bool {
-			if row := presentJobWait(b, w, false); p.fits(w.Name, row) {
+			if row := presentJobWait(b, w, readerIsJob); p.fits(w.Name, row) {
 				p.out.Waits = append(p.out.Waits, row)
 			}
 			return p.out.Next == ""
@@ -80,9 +85,13 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 // listAsked lists the open questions: the ready items that are assigned to somebody, and that a job is waiting for. An item comes
 // once, even if several jobs wait for it.
 func (p *waitsPage) listAsked() {
+	// Each entry of the index begins with an item's key and a NUL, so this start lies past all entries of the item After.
 	p.board.Asked(p.query.After+"\x01", func(a *boardpb.Awaited) bool {
 		isOpen := p.board.Lease(a.Item).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
-		return !isOpen || a.Item == p.last || p.addItem(a, false)
+		if !isOpen || a.Item == p.last {
+			return true
+		}
+		return p.addItem(a, itemAsItIsNow)
 	})
 }
 
@@ -93,7 +102,7 @@ func (p *waitsPage) listLeft() *boardpb.Result {
 		return refusal.BadField("key", why, "name the cancelled items by a key or a pattern")
 	}
 	b := p.board
-	from, _, _ := strings.Cut(p.query.After, " ")
+	from, _, _ := strings.Cut(p.query.After, " ") // After is "JOB ITEM"; see cursorOf
 	var keys []string
 	b.ItemsUnder(parents, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, func(l *boardpb.Lease) bool {
 		if l.Key >= from && b.JobWait(l.Key, "") != nil && b.Scope().Reaches(l.Key) {
@@ -113,23 +122,26 @@ func (p *waitsPage) listLeft() *boardpb.Result {
 // addLeftOf adds the unfinished items that the job of the item key has posted as children or waited for. It adds each once,
 // although an item may be a child and in several waits. The children are stored like a wait with the name "".
 func (p *waitsPage) addLeftOf(key string) (takesMore bool) {
-	b, names, after := p.board, []string{""}, ""
+	b := p.board
+	after := ""
 	if item, resumes := strings.CutPrefix(p.query.After, key+" "); resumes {
 		after = item
 	}
+	names := []string{""}
 	b.JobWaits(key, "", func(w *boardpb.JobWait) bool { names = append(names, w.Name); return true })
 	left := map[string]*boardpb.Awaited{}
 	for _, name := range names {
 		found := 0
 		b.AwaitedItems(key, name, after, func(a *boardpb.Awaited) bool {
 			if b.Lease(a.Item).Pending() && b.Scope().Reaches(a.Item) {
-				left[a.Item], found = cmp.Or(left[a.Item], a), found+1
+				left[a.Item] = cmp.Or(left[a.Item], a)
+				found++
 			}
-			return found <= stepsPerPage
+			return found <= stepsPerPage // one more than a page holds, to learn whether another page follows
 		})
 	}
 	for _, item := range slices.Sorted(maps.Keys(left)) {
-		if !p.addItem(left[item], false) {
+		if !p.addItem(left[item], itemAsItIsNow) {
 			return false
 		}
 	}
@@ -153,9 +165,13 @@ func (p *waitsPage) fits(id string, row proto.Message) bool {
 		p.out.Next = p.last
 		return false
 	}
-	p.rows, p.last = p.rows+1, id
+	p.rows++
+	p.last = id
 	return true
 }
+
+// itemAsItIsNow is a value for the parameter asRecorded of addItem.
+const itemAsItIsNow = false
 
 // addItem adds the row of an awaited item, and tells whether the page takes more. With asRecorded, the row shows the item as it
 // was when the wait ended, and otherwise as it is now.

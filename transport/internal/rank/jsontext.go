@@ -37,7 +37,9 @@ func (d *Decoder) unescaped(value []byte) []byte {
 				r, size = utf16.DecodeRune(r, low), size+more
 			}
 		}
-		d.buffer, value = utf8.AppendRune(append(d.buffer, value[:i]...), r), value[i+size:]
+		d.buffer = append(d.buffer, value[:i]...)
+		d.buffer = utf8.AppendRune(d.buffer, r)
+		value = value[i+size:]
 	}
 	d.buffer = append(d.buffer, value...)
 	return d.buffer

@@ -70,8 +70,8 @@ func (s *Service) Served(all []state.Served) {
 	}
 }
 
-// tell gives a result to the calls. It skips a call that has not taken its previous signal. That loses nothing, because the call
-// then sends its command again, and gets the result that the board remembers.
+// tell gives a result to the calls. It skips a call whose channel is still full, which loses nothing. Either the channel holds
+// the claim's result already, or it holds nil, which makes the call send its command again and get the stored result.
 func tell(calls []*heldCall, r *boardpb.Result) {
 	for _, call := range calls {
 		select {
@@ -103,9 +103,10 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 	}
 	for request := c; ; {
 		r, leader := s.applyNow(ctx, actor, request)
-		// This was a repeat, and it did not reach the log. But the first try has committed and may still be granted, so the caller
-		// must not be told that nothing was done.
-		if request != c && r.Proposed == boardpb.Proposed_PROPOSED_NO {
+		isRepeat := request != c
+		// The repeat did not reach the log. But the first try has committed and may still be granted, so the caller must not be
+		// told that nothing was done.
+		if isRepeat && r.Proposed == boardpb.Proposed_PROPOSED_NO {
 			return s.Applied(refusal.Unknown("the command waited on the board, and this node could not learn what became of it"), leader)
 		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_PENDING {

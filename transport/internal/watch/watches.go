@@ -102,7 +102,7 @@ func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest)
 	if where := board.UnknownIn(request); where != "" {
 		return refusal.NewerCaller(where)
 	}
-	if _, from := request.Watch.Start.(*wirepb.WatchRequest_FromRev); !from {
+	if _, startsAtRev := request.Watch.Start.(*wirepb.WatchRequest_FromRev); !startsAtRev {
 		return refusal.BadField("start", "a watch goes on here with from_rev", "begin it with Watch")
 	}
 	filter := proto.CloneOf(request.Watch)
@@ -111,6 +111,7 @@ func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest)
 	if err != nil {
 		return refusal.BadField("watch", err.Error(), "")
 	}
+	// The gate Together limits the watches on all shared streams. This watch stays inside it until drop or leaveAll.
 	if refused := a.hub.Together.Enter(); refused != nil {
 		return refused
 	}
@@ -128,7 +129,8 @@ func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest)
 		a.groups[c.key] = c
 		go a.serve(ctx, c)
 	}
-	a.byID[request.Id], c.joining = c, append(c.joining, request)
+	a.byID[request.Id] = c
+	c.joining = append(c.joining, request)
 	concurrent.Notify(c.hasJoining)
 	return nil
 }
@@ -175,20 +177,21 @@ func (a *sharedStream) leaveAll() {
 	a.byID = nil
 }
 
-// serve sends a group its events until it has no members. Whatever ends the shared cursor ends the watches of all members. The
-// first of those that were still joining then begins a new cursor.
+// serve sends a group its events until it has no watches left. The cursor of the first joining watch becomes the shared cursor.
+// When that cursor ends, so do the watches of all members, and the next joining watch supplies a new one.
 func (a *sharedStream) serve(ctx context.Context, c *watchGroup) {
 	for request, w := a.openNext(ctx, c); w != nil; request, w = a.openNext(ctx, c) {
 		a.makeMember(c, request)
 		w.send = func(ctx context.Context, m *Sending) error { return a.sendTo(ctx, m, a.membersOf(c)...) }
-		w.joined, w.admit = c.hasJoining, func(ctx context.Context) *boardpb.Result { return a.admit(ctx, c, w) }
+		w.joined = c.hasJoining
+		w.admit = func(ctx context.Context) *boardpb.Result { return a.admit(ctx, c, w) }
 		w.runAndReport(ctx, w.follow)
 		a.drop(a.membersOf(c)...)
 	}
 }
 
 // admit lets the joining watches catch up with the group's cursor w, and makes them members. After each message to a joiner it
-// brings w up to date, so that the members never wait for long.
+// brings w up to date, so that the members never wait for long. It returns the reason why w must end, or nil.
 func (a *sharedStream) admit(ctx context.Context, c *watchGroup, w *watch) *boardpb.Result {
 	for request, joiner := a.openNext(ctx, c); joiner != nil; request, joiner = a.openNext(ctx, c) {
 		for caughtUp := false; !caughtUp && a.has(request.Id); caughtUp = joiner.next >= w.next {
@@ -200,10 +203,9 @@ func (a *sharedStream) admit(ctx context.Context, c *watchGroup, w *watch) *boar
 				return cut
 			}
 			if joiner.next < w.next {
-				_, cut = joiner.sendPage(ctx, b)
-			}
-			if cut != nil {
-				a.refuse(ctx, request.Id, cut)
+				if _, refused := joiner.sendPage(ctx, b); refused != nil {
+					a.refuse(ctx, request.Id, refused) // this ends only the joiner
+				}
 			}
 		}
 		a.makeMember(c, request)
@@ -239,7 +241,8 @@ func (a *sharedStream) makeMember(c *watchGroup, request *wirepb.WatchesRequest)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if i := slices.Index(c.joining, request); i >= 0 {
-		c.joining, c.members = slices.Delete(c.joining, i, i+1), append(c.members, request.Id)
+		c.joining = slices.Delete(c.joining, i, i+1)
+		c.members = append(c.members, request.Id)
 	}
 }
 

@@ -62,7 +62,9 @@ class Connection(asyncio.Protocol):
         self.reader.feed_eof()
 
     def send(self, head: bytes, body: bytes) -> None:
-        self.request_bytes, self.is_large, self.arriving = len(body), len(body) >= LARGE_BYTES, b""
+        self.request_bytes = len(body)
+        self.is_large = len(body) >= LARGE_BYTES
+        self.arriving = b""
         # A node waits only briefly for the head. A TLS record can be read only once it is whole, so the head must not
         # share one with a large body.
         if self.is_large:
@@ -79,7 +81,8 @@ class Connection(asyncio.Protocol):
                 since_data, since_ack, acknowledged = TCP_INFO.unpack(info)
                 # If more of a large request has been acknowledged, the last ACK counts as movement too.
                 if self.is_large and acknowledged > self._acknowledged:
-                    self._acknowledged, since_data = acknowledged, min(since_data, since_ack)
+                    self._acknowledged = acknowledged
+                    since_data = min(since_data, since_ack)
                 if acknowledged:  # The kernels of some sandboxes report only zeros.
                     self._moved_at = max(self._moved_at, now() - since_data / 1000)
         return self._moved_at
@@ -87,9 +90,10 @@ class Connection(asyncio.Protocol):
     async def read_response(self) -> Response:
         if await self.reader.readexactly(7) != b"HTTP/1.":
             raise NotANode("this is not an HTTP port")
+        # The start of the status line has been read, so the head begins like "1 200 OK".
         head = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1")
         status = int(head[2:5])
-        if status < 200:
+        if status < 200:  # This is an interim answer, and the real one follows.
             return await self.read_response()
         headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
         # The answer has the whole file instead of a range. It is not read, because it may not fit in memory.

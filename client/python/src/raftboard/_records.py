@@ -49,7 +49,7 @@ class Record(Guiding):
 
     json: Object = field(repr=False, compare=False)
 
-    # The following method only explains a common mistake. A type checker must not see it, or it would accept that.
+    # __getitem__ only explains the mistake `record["name"]`. A type checker that saw the method would accept such code.
     if not TYPE_CHECKING:
 
         def __getitem__(self, name):
@@ -237,7 +237,7 @@ class Landing(Record):
 
     The changes have *landed* once `commit` is on `branch`, and only then is `stage` "landed". `files` has the names
     of the first changed files. `ref` is the Git ref of any saved work. `ignored` lists some new files that Git ignores,
-    which never land.
+    which never land. `only_on` is the host whose clone has `ref`, if the remote lacks it.
     """
 
     stage: str
@@ -258,8 +258,8 @@ class InputGaps(Record):
     gone: int = 0  # They were done, and had been removed when the attempt began.
     perhaps_gone: int = 0  # Up to so many more may have been removed before the job could read them.
     parked: int = 0
-    feeders: int = 0  # They are unfinished, and triggers will add to the input when they are done.
-    outdated_by: str = ""  # A source whose result a retry has sent back, or whose result was made from such a result.
+    feeders: int = 0  # Unfinished items whose completion will make triggers add to the input.
+    outdated_by: str = ""  # A source whose result was discarded by a retry, or was made from a discarded result.
     doubtful_source: str = ""  # The first key or pattern in `needs` or `after` whose result had a warning.
 
 

@@ -58,7 +58,9 @@ func (a *app) checkLoginFlags() error {
 			return exitcode.Usagef("leave out --"+flag, "the string says whom to trust and who you are, so login takes no --%s", flag)
 		}
 	}
-	if a.g.Profile == "" || a.g.Profile == profile.None && !a.g.Typed("profile") {
+	// The environment may switch profiles off with the name profile.None. As the value of --profile, that name is checked like any other.
+	offByEnvironment := a.g.Profile == profile.None && !a.g.Typed("profile")
+	if a.g.Profile == "" || offByEnvironment {
 		return nil
 	}
 	if err := profile.CheckName(a.g.Profile); err != nil {
@@ -90,7 +92,8 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 	cfg.TLS = func() (*tls.Config, error) {
 		return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities}, nil
 	}
-	cfg.Token, cfg.Timeout = login.Token, a.g.Timeout
+	cfg.Token = login.Token
+	cfg.Timeout = a.g.Timeout
 
 	p, you, err := describeLogin(ctx, cfg)
 	if errors.Is(err, client.ErrUnauthenticated) {
@@ -133,7 +136,8 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 		return p, nil, err
 	}
 	urls := c.Cluster().HTTPURLs(ctx) // this comes before Membership, because it waits until a new node is among the members
-	members, err := c.Cluster().Membership(ctx, true)
+	const local = true                // one node answers from what it knows
+	members, err := c.Cluster().Membership(ctx, local)
 	if err != nil {
 		return p, nil, err
 	}
@@ -147,8 +151,11 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 	// The profile follows the members' own addresses only if the login has used at least one of them. Otherwise this machine
 	// probably cannot reach those addresses, as behind NAT.
 	others := slices.DeleteFunc(slices.Clone(cfg.Endpoints), func(addr string) bool { return slices.Contains(members.Endpoints, addr) })
-	if len(others) < len(cfg.Endpoints) {
-		p.FollowMembers, p.Fixed, p.Endpoints = true, others, slices.Concat(members.Endpoints, others)
+	usedMemberAddress := len(others) < len(cfg.Endpoints)
+	if usedMemberAddress {
+		p.FollowMembers = true
+		p.Fixed = others
+		p.Endpoints = slices.Concat(members.Endpoints, others)
 	}
 	return p, you, nil
 }
@@ -156,22 +163,9 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 // nameProfile sets p.Name, and returns what the user must be told about the choice. It takes a name that holds the login of
 // another cluster or principal only if the flag --profile asks for that, because that login's token may exist nowhere else.
 func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
-	// holder describes the other login that a profile holds. It returns "" if the new login may take the name.
-	holder := func(name string) string {
-		old, err := a.store.Read(name)
-		_, absent := os.Lstat(old.Dir)
-		isFree := absent != nil || errors.Is(err, profile.ErrMissing)
-		if isFree || err == nil && sameLogin(old, *p) {
-			return "" // if Lstat has failed because a directory cannot be entered, Save reports that
-		}
-		if err != nil { // a newer release may have written it
-			return "one that this raftboard cannot read"
-		}
-		return describe(old)
-	}
 	p.Name = a.g.Profile
 	if p.Name != "" && p.Name != profile.None {
-		switch other := holder(p.Name); {
+		switch other := a.otherLoginIn(p.Name, *p); {
 		case other == "":
 			return "", nil
 		case a.g.Typed("profile"):
@@ -185,13 +179,19 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 	if p.Name != "" {
 		return "", nil
 	}
+	return a.chooseFreeName(p), nil
+}
+
+// chooseFreeName sets p.Name to the first free name of CLUSTER, CLUSTER-PRINCIPAL, CLUSTER-PRINCIPAL-2 and so on. It returns a
+// remark for the user if the first name was taken.
+func (a *app) chooseFreeName(p *profile.Profile) (remark string) {
 	first := p.Cluster
 	if profile.CheckName(first) != nil {
 		first = "default"
 	}
 	longer := fmt.Sprintf("%.24s-%.32s", first, p.Principal)
 	p.Name = first
-	for n := 1; holder(p.Name) != ""; n++ {
+	for n := 1; a.otherLoginIn(p.Name, *p) != ""; n++ {
 		p.Name = longer
 		if n > 1 {
 			p.Name += fmt.Sprint("-", n)
@@ -199,9 +199,25 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 	}
 	if p.Name != first {
 		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s; --profile %[1]s would replace it. "+
-			"Agents that were set up with %[1]s keep using it; to move one, run raftboard mcp config again", first, holder(first), p.Name)
+			"Agents that were set up with %[1]s keep using it; to move one, run raftboard mcp config again",
+			first, a.otherLoginIn(first, *p), p.Name)
 	}
-	return remark, nil
+	return remark
+}
+
+// otherLoginIn describes the login that is saved under a profile name. It returns "" if p may take that name, because the name is
+// free or holds the same login.
+func (a *app) otherLoginIn(name string, p profile.Profile) string {
+	old, err := a.store.Read(name)
+	_, statErr := os.Lstat(old.Dir) // if this fails because a directory cannot be entered, Save reports that later
+	isFree := statErr != nil || errors.Is(err, profile.ErrMissing)
+	if isFree || err == nil && sameLogin(old, p) {
+		return ""
+	}
+	if err != nil { // a newer release may have written it
+		return "one that this raftboard cannot read"
+	}
+	return describe(old)
 }
 
 func sameLogin(one, other profile.Profile) bool {
@@ -227,7 +243,8 @@ func describe(p profile.Profile) string {
 
 func (a *app) welcome(p profile.Profile, you *boardpb.Actor) error {
 	roles := jsonform.RolesOf(you)
-	object := profileObject(p, true)
+	const isCurrent = true
+	object := profileObject(p, isCurrent)
 	object.Add("roles", roles)
 	text := fmt.Sprintf("logged in as %s (%s), with the profile %s", p.Principal, strings.Join(roles, ", "), p.Name)
 	if err := a.console.Out.Print(render.View{Object: object, Names: []string{p.Name}, Text: text}); err != nil {

@@ -34,9 +34,10 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 		f := fs.Lookup(name)
 		_, passed := os.LookupEnv(cli.VariableOf(f))
 		value := cli.Getenv(cli.VariableOf(f))
+		// The worker passes an empty variable to clear a flag. Only --board is never cleared.
 		workerSetsIt := value != "" || passed && name != "board"
-		// The worker passes an empty variable to clear a flag, but a host may drop empty variables. So if the worker has a credential,
-		// every identity flag takes its variable's value, even an empty one. Parts of two identities are then never mixed.
+		// A host may drop empty variables. So if the worker has a credential, an identity flag without a variable is cleared too.
+		// Parts of two identities are then never mixed.
 		if workerSetsIt || hasCredential && slices.Contains(identity, name) {
 			if err := f.Value.Set(value); err != nil {
 				return nil, err

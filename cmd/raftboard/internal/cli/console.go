@@ -33,7 +33,7 @@ type Console struct {
 
 	Out     *render.Printer
 	In      *userfile.Reader // nil until Prepare has accepted the command line
-	Command *cobra.Command   // the one that runs; nil until then too
+	Command *cobra.Command   // the command that runs; set together with In
 
 	g             *Globals
 	progressShown bool
@@ -48,9 +48,10 @@ func NewConsole(g *Globals) *Console {
 		StdinTerminal: terminal(os.Stdin), StdoutTerminal: terminal(os.Stdout), StderrTerminal: terminal(os.Stderr)}
 }
 
-// Prepare runs before every command: variables, checks of the global flags, the printer.
+// Prepare runs before every command. It fills flags from environment variables, checks the global flags, and sets up Out and In.
 func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	g := con.g
+	// g.typed holds the flags on the command line. g.given, below, also reports those that readCommandEnv has set from variables.
 	cmd.Flags().Visit(func(f *pflag.Flag) { g.typed[f.Name] = true })
 	if err := cmp.Or(readCommandEnv(cmd), g.refuseStrings(), g.refuseEmptyChoices()); err != nil {
 		return err
@@ -78,7 +79,8 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	auto := con.StdoutTerminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 	con.Out = &render.Printer{Out: con.Stdout, Form: form, Template: text, Terminal: con.StdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
-	con.In, con.Command = userfile.NewReader(cmd.Context(), con.Stdin), cmd
+	con.In = userfile.NewReader(cmd.Context(), con.Stdin)
+	con.Command = cmd
 	if winshell.PipedByPowerShell5() {
 		con.In.DoubtStdin(func(text string) { con.WarnOfLoss("%s", text) })
 	}
@@ -97,7 +99,7 @@ func (con *Console) WarnOfLoss(format string, args ...any) {
 	_, _ = fmt.Fprintln(con.SafeErr(), invite.Redact(fmt.Sprintf(format, args...)))
 }
 
-// warnEnded reports a lease of --loop that ended, whichever answer brought the news.
+// warnEnded reports that a lease of the caller's loop, which is its session on the board, has ended.
 func (con *Console) warnEnded(e client.Ended) {
 	what := "lease of " + e.Key
 	if path, is := boardpb.LockPath(e.Key); is {
@@ -116,7 +118,7 @@ func (con *Console) WarnUncounted(r *boardpb.Result) {
 // PrintResult writes the answer to a write that was accepted.
 func (con *Console) PrintResult(r *boardpb.Result, text string) error {
 	name := cmp.Or(r.GetKey(), r.GetLoop())
-	// With --loop, the client has already called warnEnded for these leases.
+	// Without --loop, nobody has reported the leases that ended. With it, the client has already called warnEnded.
 	if con.g.Loop == "" {
 		for _, e := range r.GetEnded() {
 			con.warnEnded(client.Ended{Key: e.GetKey(), Generation: e.GetGeneration(), Cause: e.GetCause()})

@@ -23,11 +23,14 @@ func (l *Line) scan(words []string) bool {
 		isNullFlag := word == "-0" && l.is("post", "work") // as in xargs -0
 		switch {
 		case word == "--" && strings.Contains(l.cmd.Use, "CMD"):
-			l.child, s.rest = append(l.child, s.rest...), nil
+			l.child = append(l.child, s.rest...)
+			s.rest = nil
 		case word == "--":
-			l.args, s.rest = append(l.args, s.rest...), nil
+			l.args = append(l.args, s.rest...)
+			s.rest = nil
 		case s.belongsToChild(word):
-			l.child, l.changed = append(l.child, word), true
+			l.child = append(l.child, word)
+			l.changed = true
 		case l.is("history", "list") && isDashed(word) && number.MatchString(word): // as in git log -5
 			l.add("limit", word[1:])
 		case isDashed(word) && !number.MatchString(word), isNullFlag:
@@ -45,7 +48,7 @@ func (l *Line) scan(words []string) bool {
 			l.note("NAME/** matches the keys below a name; for the names that begin with it, write NAME* instead")
 		}
 		l.args[0] = strings.TrimPrefix(mend.Key(strings.TrimRight(l.args[0], "*"))+"/**", "/")
-		l.drop("yes") // the user has not seen what this pattern matches
+		l.drop("yes") // remove --yes, because the user has not seen what this pattern matches
 	}
 	return understood
 }
@@ -64,16 +67,17 @@ func (s *scanner) next() (word string) {
 	return word
 }
 
-// belongsToChild recognizes a command before which the -- was forgotten.
+// belongsToChild tells whether a word is part of a child's command before which the -- was forgotten. Such a command begins at
+// the name of an installed program. It takes all later words, except the flags that are clearly raftboard's.
 func (s *scanner) belongsToChild(word string) bool {
 	if s.inline {
 		name, _, _ := strings.Cut(word, "=")
 		isOurs := strings.HasPrefix(name, "--") && s.cmd.LocalFlags().Lookup(name[2:]) != nil
-		isJobs := s.is("work") && strings.TrimRight(word, "0123456789") == "-j" // other short flags may well be the program's
-		if isJobs {
+		isDashJ := s.is("work") && strings.TrimRight(word, "0123456789") == "-j" // other short flags may well be the program's
+		if isDashJ {
 			s.note("-j goes to the worker here; if it is your program's, move it to the end")
 		}
-		return !isOurs && !isJobs
+		return !isOurs && !isDashJ
 	}
 	if s.is("work", "mutate") && len(s.args) == 1 && !slices.Contains(s.rest, "--") {
 		_, err := exec.LookPath(word)
@@ -110,18 +114,20 @@ func (s *scanner) flag(word string) bool {
 		s.changed = true
 		s.askForResult()
 		return true
-	case f.NoOptDefVal != "":
+	case f.NoOptDefVal != "": // the flag needs no value
 		s.flags = append(s.flags, option{f.Name, []string{word}})
 		return true
-	case joined:
+	case joined: // the value is in given already, so word keeps only the flag
 		word = "--" + f.Name
 	case len(s.rest) == 0:
 		return false
 	default:
 		given = s.next()
 	}
+	// The value of these flags is handled as the line's first argument. s.lead remembers the flag that must be written before it.
 	if slices.Contains([]string{"post to", "claim next", "run next"}, s.verb()+" "+f.Name) {
-		s.lead, s.args = word, slices.Insert(s.args, 0, given)
+		s.lead = word
+		s.args = slices.Insert(s.args, 0, given)
 		return true
 	}
 	lacksUnit := number.MatchString(given) && given != "0"
@@ -131,7 +137,8 @@ func (s *scanner) flag(word string) bool {
 		if strings.HasSuffix(given, "000") && f.Name == "delay" { // as BullMQ counts it
 			unit = "ms"
 		}
-		given, s.changed = given+unit, true
+		given += unit
+		s.changed = true
 	}
 	s.flags = append(s.flags, option{f.Name, []string{word, given}})
 	return true
@@ -181,9 +188,9 @@ func (s *scanner) foreignFlag(name, given string, joined bool) bool {
 	switch row.Takes {
 	case nothing:
 		return !joined && (row.Ours == "" || s.flag(row.Ours))
-	case state:
+	case state: // the value is the name of our flag
 		return given != name && s.flag("--"+given)
-	case retries:
+	case retries: // our flag counts the first attempt too
 		n, err := strconv.Atoi(given)
 		return err == nil && s.flag(row.Ours+"="+strconv.Itoa(n+1))
 	case asPrefix:

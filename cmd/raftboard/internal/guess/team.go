@@ -39,7 +39,8 @@ func (l *Line) mendTeamCommand() {
 	subject := cli.First(l.args)
 	switch {
 	case l.is("send") && slices.Contains([]string{"everyone", "everybody", "*"}, subject):
-		l.args[0], l.changed = recipient.All, true
+		l.args[0] = recipient.All
+		l.changed = true
 	case l.is("diff") && (len(l.args) > 1 || strings.Contains(subject, "@")):
 		key, _, _ := strings.Cut(subject, "@")
 		l.cmd, _ = findCommand(l.cmd.Root(), []string{"history"})
@@ -58,7 +59,9 @@ func (l *Line) mendTeamCommand() {
 		}
 	case l.is("complete") && l.has("result") && !l.has("text"):
 		// A result that is not JSON needs --text, unless it begins like JSON, @FILE or -.
-		if result := l.valueOf("result"); !json.Valid([]byte(result)) && strings.IndexAny(result, `{["@-`) != 0 {
+		result := l.valueOf("result")
+		beginsLikeJSONOrFile := strings.IndexAny(result, `{["@-`) == 0
+		if !json.Valid([]byte(result)) && !beginsLikeJSONOrFile {
 			l.add("text")
 		}
 	}

@@ -51,6 +51,7 @@ func (s syntax) takesValue(option string) bool {
 	if strings.HasPrefix(option, "--") {
 		return oneOf(option, s.long)
 	}
+	// In a group of short options, the first letter that takes a value must be the last letter.
 	return strings.IndexAny(option, s.short) == len(option)-1
 }
 
@@ -79,9 +80,9 @@ var assignment = lazyregexp.New(`^\w+=`) // constant: of a variable
 // programOf returns the index of the program that runs behind all wrappers.
 func programOf(argv []string) (program int) {
 	for {
-		wrapper, is := wrappers[nameOf(argv[program])]
+		wrapper, isWrapper := wrappers[nameOf(argv[program])]
 		next := wrapper.commandAfter(argv, program)
-		if !is || next == len(argv) {
+		if !isWrapper || next == len(argv) {
 			return program
 		}
 		program = next
@@ -139,6 +140,8 @@ type script struct {
 	isCode      bool // an option such as -c has announced it
 }
 
+// scripts finds the arguments that the interpreter at argv[program] runs: each piece of code that an option announces or
+// contains, or else its first operand.
 func (l language) scripts(argv []string, program int) (found []script) {
 	announced := false
 	for i := program + 1; i < len(argv); i++ {
@@ -168,8 +171,14 @@ func (l language) scripts(argv []string, program int) (found []script) {
 func scriptsOf(argv []string) (found []script) {
 	program := programOf(argv)
 	for i := program; i < len(argv); i++ {
-		if l, is := languageOf(argv[i]); is {
-			found = append(found, slices.DeleteFunc(l.scripts(argv, i), func(s script) bool { return i > program && !s.isCode })...)
+		l, isInterpreter := languageOf(argv[i])
+		if !isInterpreter {
+			continue
+		}
+		for _, s := range l.scripts(argv, i) {
+			if i == program || s.isCode {
+				found = append(found, s)
+			}
 		}
 	}
 	return found

@@ -51,9 +51,9 @@ func inputOf(value []byte) []byte {
 	return []byte(strings.TrimSuffix(text, "\n") + "\n")
 }
 
-// resultOf turns a command's output into a result: nothing if it is empty, a JSON document if the
-// board accepts it as one, and otherwise a string without the final newline.
-func resultOf(stdout []byte, text bool) ([]byte, error) {
+// resultOf turns a command's output into a result: nothing if it is empty, a JSON document if the board accepts it as one
+// and asText is false, and otherwise a string without the final newline.
+func resultOf(stdout []byte, asText bool) ([]byte, error) {
 	if len(stdout) == 0 {
 		return nil, nil
 	}
@@ -61,7 +61,7 @@ func resultOf(stdout []byte, text bool) ([]byte, error) {
 		return nil, ErrNotText
 	}
 	document := bytes.Trim(bytes.TrimPrefix(stdout, []byte("\ufeff")), " \t\r\n")
-	if code, _, _ := board.CheckJSON(document); !text && code == boardpb.Code_CODE_UNSPECIFIED {
+	if code, _, _ := board.CheckJSON(document); !asText && code == boardpb.Code_CODE_UNSPECIFIED {
 		return document, nil
 	}
 	if line, found := bytes.CutSuffix(stdout, []byte("\n")); found {
@@ -101,9 +101,9 @@ const longestLine = 8 << 10
 // lineWriter splits a stream into lines that are safe to show. It passes on many at a time, because a system call
 // for each would hold up a command that prints much.
 type lineWriter struct {
-	show  func(lines []byte) // as in Log
-	line  []byte
-	ready []byte
+	show  func(lines []byte) // gets whole lines, each with its newline; nil discards the stream
+	line  []byte             // the unfinished line
+	ready []byte             // the finished lines that show has yet to get
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
@@ -115,6 +115,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 			w.endLine()
 			continue
 		}
+		// Break a long line at the start of a character, or anywhere if invalid UTF-8 offers no such place.
 		if len(w.line) >= longestLine && (utf8.RuneStart(c) || len(w.line) >= longestLine+utf8.UTFMax) {
 			w.endLine()
 		}
@@ -156,7 +157,9 @@ func appendLine(to, line []byte) []byte {
 		if tab < 0 {
 			return render.AppendSafe(to, line)
 		}
-		to, line = append(render.AppendSafe(to, line[:tab]), "    "...), line[tab+1:]
+		to = render.AppendSafe(to, line[:tab])
+		to = append(to, "    "...)
+		line = line[tab+1:]
 	}
 }
 
@@ -169,12 +172,14 @@ func dropTerminalCodes(line []byte) []byte {
 		if !found {
 			return kept
 		}
+		// A sequence has parameter bytes (0 to ?), then intermediate bytes (space to /), and then one final byte (@ to ~).
 		rest := bytes.TrimLeftFunc(code, func(c rune) bool { return '0' <= c && c <= '?' })
 		rest = bytes.TrimLeftFunc(rest, func(c rune) bool { return ' ' <= c && c <= '/' })
 		if len(rest) > 0 && '@' <= rest[0] && rest[0] <= '~' {
 			line = rest[1:]
 		} else {
-			kept, line = append(kept, start...), code
+			kept = append(kept, start...) // it is no whole sequence, so it stays
+			line = code
 		}
 	}
 }

@@ -71,16 +71,16 @@ func (d StepDir) Await(ctx context.Context, p *Process, await func(context.Conte
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go d.watchForEnd(ctx, stop)
-	ending := await(ctx)
-	if _, stopped := errors.AsType[*StoppedError](ending); stopped {
-		return ending
+	err := await(ctx)
+	if _, stopped := errors.AsType[*StoppedError](err); stopped {
+		return err
 	}
 	// A wait that ran in the background asked to end the job just before the command ended by itself.
 	if all := d.endings(); len(all) > 0 {
 		p.kill()
 		return all[0]
 	}
-	return ending
+	return err
 }
 
 // watchForEnd looks less often as the job gets older, so that many long jobs cost little.
@@ -96,8 +96,8 @@ func (d StepDir) watchForEnd(ctx context.Context, stop context.CancelCauseFunc) 
 // cleanUpTime is how long the traps of a job may take when a wait ends it.
 const cleanUpTime = 2 * time.Second
 
-// stopAtWait is stop for a job that a wait has ended. The waits ignore SIGTERM, so that a shell which traps the signal
-// cannot go on to its next line. So this gives only the other processes time to end, and then kills them all.
+// stopAtWait stops a job that a wait has ended. The process of a wait ignores SIGTERM: if it exited, a shell that traps the signal
+// would go on to its next line. So stopAtWait waits only for the job's other processes to end, and then kills all that are left.
 func (p *Process) stopAtWait(dir StepDir) {
 	p.tree.find(p.census.take())
 	// On Windows no members are found, so no signal is sent. That is intended: its shells would answer Ctrl-Break with a prompt.
@@ -107,9 +107,11 @@ func (p *Process) stopAtWait(dir StepDir) {
 	}
 	await(time.Now().Add(cleanUpTime), func() bool {
 		waits := dir.endings()
-		return !slices.ContainsFunc(p.tree.members, func(m platform.Process) bool {
-			return m.Runs() && !slices.ContainsFunc(waits, func(e *EndedByWait) bool { return e.Process == m.ID })
-		})
+		isWait := func(m platform.Process) bool {
+			return slices.ContainsFunc(waits, func(e *EndedByWait) bool { return e.Process == m.ID })
+		}
+		othersRun := slices.ContainsFunc(p.tree.members, func(m platform.Process) bool { return m.Runs() && !isWait(m) })
+		return !othersRun
 	})
 	p.kill()
 }

@@ -26,13 +26,14 @@ func (c Config) String() string { return c.syntax.format(c.document) }
 // Config returns the configuration that connects the host to s.
 func (h Host) Config(s Server) Config {
 	entry := plain(h.entry(s))
-	return Config{h.syntax, object{h.section: object{serverName: entry}}, func(document object) error {
+	combine := func(document object) error {
 		old, err := descend(document, h.section, serverName)
 		if err == nil {
 			combineEntry(old, entry, s)
 		}
 		return err
-	}, func(merged object) string {
+	}
+	switchedOff := func(merged object) string {
 		switch entry, _ := descend(merged, h.section, serverName); {
 		case entry["enabled"] == false:
 			return h.section + "." + serverName + ".enabled"
@@ -40,7 +41,8 @@ func (h Host) Config(s Server) Config {
 			return h.section + "." + serverName + ".disabled"
 		}
 		return ""
-	}}
+	}
+	return Config{syntax: h.syntax, document: object{h.section: object{serverName: entry}}, combine: combine, switchedOff: switchedOff}
 }
 
 // combineEntry merges entry into old, which is raftboard's earlier entry in the file. It keeps what the user has added there, such as a
@@ -49,7 +51,7 @@ func combineEntry(old, entry object, s Server) {
 	maps.DeleteFunc(old, func(name string, _ any) bool { return isOurField(name) || isOtherTransportField(name, s) })
 	for name, value := range entry {
 		switch before := old[name].(type) {
-		case object:
+		case object: // keep the user's members, but not the headers that raftboard wrote earlier
 			if members, ok := value.(object); ok {
 				maps.DeleteFunc(before, func(header string, _ any) bool {
 					return strings.HasPrefix(header, "Raftboard-") || header == "Authorization"
@@ -57,7 +59,7 @@ func combineEntry(old, entry object, s Server) {
 				maps.Copy(before, members)
 				continue
 			}
-		case []any:
+		case []any: // keep the user's elements, and add those of ours that are missing
 			if ours, ok := value.([]any); ok {
 				value = append(before, slices.DeleteFunc(slices.Clone(ours), func(v any) bool { return slices.Contains(before, v) })...)
 			}

@@ -98,8 +98,8 @@ raftboard claim --next 'claims/*'`,
 	return c
 }
 
-// claim opens a loop, which is a session on the board, unless --loop names one. If the claim fails, it closes that loop
-// again.
+// claim takes the leases and prints them. Leases belong to a loop, which is a session on the board. Without --loop, claim
+// opens a loop, and closes it again if the claim fails.
 func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -113,7 +113,8 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 		c.TTL = cli.LoopTTL(f.ttl)
 	default:
 		// Without --ttl, the namespace decides how long the lease lasts, and the loop's TTL must suit that.
-		if err := c.SizeLoop(ctx, f.wait, func() time.Duration { return a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)) }); err != nil {
+		leaseTime := func() time.Duration { return a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)) }
+		if err := c.SizeLoop(ctx, f.wait, leaseTime); err != nil {
 			return err
 		}
 	}
@@ -124,6 +125,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	}
 	a.g.Loop = c.Loop.ID()
 	r.Loop = a.g.Loop
+	// The hints below are deferred so that they are printed after the result.
 	if !a.console.Out.Machine() {
 		defer a.console.Suggest("to finish: {complete $key --loop $loop}\nto save partial work: {append YOUR_KEY TEXT --text --for-claim $key --loop $loop}",
 			cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
@@ -289,7 +291,9 @@ lease only if it still has that generation.`,
 raftboard release claims/lint --loop $LOOP`,
 		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			key, postpones, pauses := cli.KeyOf(args), c.Flags().Changed("retry-after"), c.Flags().Changed("pause-worker")
+			key := cli.KeyOf(args)
+			postpones := c.Flags().Changed("retry-after")
+			pauses := c.Flags().Changed("pause-worker")
 			// A delay of 0 would count as none, so each flag that was given gets a small delay at least.
 			if postpones {
 				retryAfter = cmp.Or(retryAfter, time.Millisecond)
@@ -309,8 +313,9 @@ raftboard release claims/lint --loop $LOOP`,
 				op := &boardpb.ForceRelease{Key: key, Reason: a.g.Mask(reason), IfGeneration: lease.Given()}
 				return a.lease(ctx, "released by force", key, &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
-			did, op := "released", &boardpb.Release{Key: key, Generation: lease.Of(key), RetryAfterMs: retryAfter.Milliseconds(),
+			op := &boardpb.Release{Key: key, Generation: lease.Of(key), RetryAfterMs: retryAfter.Milliseconds(),
 				PauseWorkerMs: pause.Milliseconds(), Reason: a.g.Mask(reason)}
+			did := "released"
 			if postpones || pauses {
 				did = "postponed"
 			}
@@ -375,7 +380,8 @@ Inside a command of work or run, KEY defaults to the command's item.`,
 raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
 		Args: cli.KeyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			did, key := "failed", cli.KeyOf(args)
+			key := cli.KeyOf(args)
+			did := "failed"
 			if park {
 				if retryAfter != 0 {
 					return exitcode.Usagef("leave out one of them", "--park and --retry-after exclude each other")

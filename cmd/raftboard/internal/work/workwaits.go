@@ -44,14 +44,16 @@ type waitWatcher struct {
 	counts  string          // the queue's counts at the last read, so that a queue that stands still is read only once
 	said    map[string]bool // the groups of waiting items in that read that have been explained
 
-	question, countsAtQuestion string // the last line about a question to a person, and the counts when it was read
+	question         string // the last line about a question to a person
+	countsAtQuestion string // the queue's counts when that line was read
 }
 
 func (w *waitWatcher) look(ctx context.Context) {
 	w.display.mu.Lock()
 	p := w.display.latest
 	w.display.mu.Unlock()
-	counts, queue := workCounts(p), p.Queue.GetCounts()
+	counts := workCounts(p)
+	queue := p.Queue.GetCounts()
 	if p.Running == 0 && queue.GetBlocked() > 0 {
 		w.lookAtQuestions(ctx, counts)
 	}

@@ -66,18 +66,20 @@ function FileRow({ version, file }) {
   const name = visiblePath(file.name);
   /** @param {unknown} caught */
   const fail = (caught) => setState({ error: asProblem(caught) });
-  const preview = () => {
+  const togglePreview = () => {
     if (busy) return;
-    setState({ busy: !data });
-    if (!data) loadPreview(session, version, file).then((data) => setState({ data }), fail);
+    const opens = !data;
+    setState({ busy: opens }); // this also closes an open preview
+    if (opens) loadPreview(session, version, file).then((data) => setState({ data }), fail);
   };
   const download = () => {
-    setState({ data, busy });
+    setState({ data, busy }); // this clears an earlier error
     saveFile(session, version, file).catch(fail);
   };
   return html`<li>
     <div><bdi class="key">${name}</bdi><small>${bytes(file.size)}</small>
-      <button type="button" aria-label="Preview ${name}" aria-expanded=${Boolean(data)} disabled=${!file.size} onClick=${preview}>Preview</button>
+      <button type="button" aria-label="Preview ${name}" aria-expanded=${Boolean(data)}
+        disabled=${!file.size} onClick=${togglePreview}>Preview</button>
       <button type="button" aria-label="Download ${name}" onClick=${download}>Download</button></div>
     ${busy && html`<small aria-busy="true">Loading…</small>`}${error && problem(error)}${data}
   </li>`;
@@ -105,7 +107,7 @@ export const fileList = (version, files) => (files?.length ? h(Files, { key: ver
 
 /** Loads and lists the files of a version, for a screen that has only a preview of its value. @param {{version: string}} props */
 export function FilesOf({ version }) {
-  const known = knowsAttempts(useSession());
+  const known = knowsAttempts(useSession()); // false if the cluster is too old to have attachments
   /** @type {Loaded<Answer<"listAttachments", "rows">>} */
   const { data, error } = useLive(async (get) => (known ? get("attachments", { ref: version }) : { rows: [] }), [version, known], {
     on: "once",

@@ -59,6 +59,9 @@ export async function tokenToSignIn(pasted) {
  */
 export function withoutSecret(text) {
   const found = findString(text);
-  const start = found && tokenIn(decode(found.encoded.slice(0, 64))); // 64 characters include the ID, so this works for a cut string too
-  return /rbt_([a-z0-9]{8})/.exec(start ?? text)?.[1] ?? found?.prefix ?? text.replace(FRAGMENT, "…");
+  // The first 64 characters include the ID, so this works for a cut string too.
+  const startOfToken = found && tokenIn(decode(found.encoded.slice(0, 64)));
+  const id = /rbt_([a-z0-9]{8})/.exec(startOfToken ?? text)?.[1];
+  if (id) return id;
+  return found ? found.prefix : text.replace(FRAGMENT, "…");
 }
