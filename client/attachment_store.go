@@ -16,7 +16,9 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 	if err := cl.c.checkEncoding(req); err != nil {
 		return nil, err
 	}
-	total, told := &wirepb.CheckAttachmentsResponse{}, map[[3]string]bool{}
+	total := &wirepb.CheckAttachmentsResponse{}
+	told := map[[3]string]bool{} // the problems in total, by board, ref and file name
+	// runTransfer calls the function again if a node fails. g is one such try, whose counts begin at 0.
 	err := cl.c.runTransfer(ctx, func(ctx context.Context, g *leg) error {
 		stream, err := g.node.Check(ctx, req)
 		if err != nil {
@@ -27,12 +29,15 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 			known := len(total.Problems)
 			for _, p := range m.Problems {
 				if id := [3]string{p.Board, p.Ref, p.Attachment.GetName()}; !told[id] {
-					told[id], total.Problems = true, append(total.Problems, p)
+					told[id] = true
+					total.Problems = append(total.Problems, p)
 				}
 			}
 			g.advanced = g.advanced || m.Checked > total.Checked
-			total.Files, total.Checked = max(total.Files, m.Files), max(total.Checked, m.Checked)
-			total.Copied, total.Finished = max(total.Copied, copiedBefore+m.Copied), total.Finished || m.Finished
+			total.Files = max(total.Files, m.Files)
+			total.Checked = max(total.Checked, m.Checked)
+			total.Copied = max(total.Copied, copiedBefore+m.Copied)
+			total.Finished = total.Finished || m.Finished
 			if each != nil {
 				each(&wirepb.CheckAttachmentsResponse{Files: total.Files, Checked: total.Checked, Copied: total.Copied,
 					Problems: total.Problems[known:], Finished: m.Finished})

@@ -25,8 +25,11 @@ func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Do
 	op := &boardpb.Complete{Key: l.Key(), Generation: l.Generation(), Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments,
 		Cites: slices.Concat(done.Cites, cites)}
 	l.noteResult(done)
-	res, err := l.loop.Txn(ctx, nil, append(ops[:len(ops):len(ops)], &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}}))
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK && res.Results[len(ops)].Field != boardpb.FieldOffered {
+	withCompletion := append(slices.Clip(ops), &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}})
+	res, err := l.loop.Txn(ctx, nil, withCompletion)
+	accepted := err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK
+	if accepted && res.Results[len(ops)].Field != boardpb.FieldOffered {
+		// Record that the attempt has already ended, so that Work and Finish report it as done.
 		l.elsewhere.Store(new(l.attemptWith(AttemptDone, nil)))
 		l.finish()
 	}

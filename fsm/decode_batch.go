@@ -61,7 +61,8 @@ func (d *stepDecoder) batch(b []byte, to *workBatchSlot) bool {
 			return false
 		}
 	}
-	to.op.WorkBatch, to.batch.Steps = &to.batch, d.list[first:len(d.list):len(d.list)]
+	to.op.WorkBatch = &to.batch
+	to.batch.Steps = d.list[first:len(d.list):len(d.list)]
 	return true
 }
 
@@ -72,13 +73,16 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 		case f.is(1, protowire.BytesType):
 			s.step.Loop, ok = d.loop(f.bytes)
 		case f.is(2, protowire.BytesType):
-			s.opComplete.Complete, s.step.Op = &s.done.complete, &s.opComplete
+			s.opComplete.Complete = &s.done.complete
+			s.step.Op = &s.opComplete
 			ok = s.done.decode(f.bytes, &d.keys)
 		case f.is(5, protowire.BytesType) && s.step.Op == nil:
-			s.opClaim.ClaimNext, s.step.Op = &s.done.next, &s.opClaim
+			s.opClaim.ClaimNext = &s.done.next
+			s.step.Op = &s.opClaim
 			ok = s.done.decodeNext(f.bytes)
 		case f.is(6, protowire.VarintType):
-			s.step.Joins, ok = f.number != 0, true
+			s.step.Joins = f.number != 0 // number is the field's value
+			ok = true
 		}
 		return ok
 	})

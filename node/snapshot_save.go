@@ -15,7 +15,8 @@ const unappliedHint = "try again, or at another node; if the majority is lost fo
 
 // Snapshot takes a snapshot of the state and opens it. The caller closes the reader.
 func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
-	if low := n.space.low.Load(); low != nil { // a snapshot that fills the disk would end the node
+	// While disk space is low, low holds the error that says so. A snapshot that fills the disk would end the node.
+	if low := n.space.low.Load(); low != nil {
 		if free, err := n.stores.Free(); err == nil && free < 2*n.View().DiskUsed()+bytesPerMiB {
 			return nil, 0, 0, notDoneWith("a snapshot may not fit: "+(*low).Error(), *low,
 				hint.New("take it at another node with --node, or use {board-snapshot}, which needs no space on the node"))
@@ -58,8 +59,9 @@ func (n *Node) openStoredSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
 // Replaying returns a *NotDone while the state is older than it was before this node restarted. A node applies its
 // log only when a leader has told it to.
 func (n *Node) Replaying() error {
-	if before, now := n.marker.mark.Load().Index, n.fsm.Applied(); now < before {
-		return &NotDone{Why: fmt.Sprintf("this node has not applied its log yet, from entry %d on", now+1), Hint: unappliedHint}
+	committed := n.marker.mark.Load().Index // the mark records how far the log is known to be committed
+	if applied := n.fsm.Applied(); applied < committed {
+		return &NotDone{Why: fmt.Sprintf("this node has not applied its log yet, from entry %d on", applied+1), Hint: unappliedHint}
 	}
 	return nil
 }

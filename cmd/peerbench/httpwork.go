@@ -52,9 +52,9 @@ func bodyOf(resp *http.Response, err error) ([]byte, error) {
 // next write to that key expects.
 func versionedSets(all []own, set func(ctx context.Context, key string, version int64) (int64, error)) bench.Work {
 	return bench.Work{Do: func(ctx context.Context, caller int) (err error) {
-		o := &all[caller]
-		n := o.turn()
-		o.revisions[n], err = set(ctx, o.keys[n], o.revisions[n])
+		mine := &all[caller]
+		n := mine.turn() // the index of the key whose turn it is
+		mine.revisions[n], err = set(ctx, mine.keys[n], mine.revisions[n])
 		return err
 	}}
 }

@@ -43,7 +43,8 @@ func addAttempt(x *state.Txn, l, next *boardpb.Lease, cause boardpb.EndedBy, rea
 
 // attemptToDrop returns the place in l.Previous of the attempt that is worth least.
 func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
-	essential, said := essentialAttempts(x, l), x.Command().GetRelease().GetReason()
+	essential := essentialAttempts(x, l)
+	presentReason := x.Command().GetRelease().GetReason()
 	written := map[string]bool{}
 	// addsKeys notes the keys of some partial work, and tells whether any is new. The newest attempts are noted first.
 	addsKeys := func(refs []string) bool {
@@ -55,9 +56,9 @@ func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 		return len(written) > before
 	}
 	addsKeys(l.PartialRefs)
-	// completed becomes true at the newest completion, after which the item was reopened. The attempts from there on get no
-	// special worth. Otherwise one could stay in the list for longer than that completion, and would then seem to belong to
-	// the present run.
+	// An item that was reopened has a completion in its list. completed is true for the newest completion and all older attempts,
+	// which get no special worth. Otherwise an older attempt could outlast that completion in the list, and would then seem to
+	// belong to the present run.
 	completed := false
 	least := worthEssential
 	for i, p := range l.Previous {
@@ -71,9 +72,8 @@ func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 			worth = worthWork
 		case !leaseinfo.WasRefunded(p), hasWork: // it counted, or it has partial work from before a completion
 			worth = worthOrdinary
-		// The reason is that of the present release. A refunded attempt with another reason is worth more, because it may
-		// have the job's log.
-		case strings.HasSuffix(p.Reason, said):
+		// A refunded attempt with another reason keeps the higher worthRefunded, because it may have the job's log.
+		case strings.HasSuffix(p.Reason, presentReason):
 			worth = worthRepeated
 		}
 		if worth <= least {

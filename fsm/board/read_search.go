@@ -75,7 +75,8 @@ func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 	if r != nil {
 		return out, r
 	}
-	page, from := newPage(f.Limit, listDefault, listMax), start(s.pattern, f.After)
+	page := newPage(f.Limit, listDefault, listMax)
+	from := start(s.pattern, f.After)
 	if f.Count {
 		from = s.pattern.Prefix()
 	}
@@ -85,7 +86,7 @@ func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease)
 			out.Total++
 		}
 		switch {
-		case f.OldestFirst:
+		case f.OldestFirst: // oldest stays sorted, and has at most one page of leases
 			if i, _ := slices.BinarySearchFunc(oldest, l, claimedEarlier); i < page.most {
 				oldest = slices.Insert(oldest[:min(len(oldest), page.most-1)], i, state.CloneLease(l))
 			}
@@ -151,6 +152,7 @@ func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool
 // walk calls each for the matches. It passes their leases only if the filter names a status, a holder or a failure.
 func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool) {
 	prefix := s.pattern.Prefix()
+	// Each callback below returns whether the walk goes on. It ends at the first key without the prefix, or when each says so.
 	item := func(key string, l *boardpb.Lease) bool {
 		matches := s.pattern.Match(key) && s.acceptsItem(key, l)
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
@@ -196,6 +198,7 @@ func (s *search) acceptsItem(key string, l *boardpb.Lease) bool {
 func (s *search) stalled(l *boardpb.Lease) bool {
 	late := func(expires int64) bool { return expires-s.b.T() < l.DurationMs/2 }
 	isRunning := l.GetState() == held && !isUnconfirmed(l)
+	// The stored expiry is the cheap test. The effective expiry also takes the lease's loop, the holder's session, into account.
 	return isRunning && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
 }
 

@@ -45,12 +45,18 @@ func (d *depth) undo(ev *boardpb.Event) {
 		}
 	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM:
 		d.held--
-		if posted, known := d.posted[ev.Key]; posted || !known && d.isPosted(ev) {
+		posted, known := d.posted[ev.Key]
+		if !known {
+			posted = d.isPosted(ev)
+		}
+		if posted {
 			d.waiting++
 		}
 		delete(d.posted, ev.Key)
 	case boardpb.Kind_KIND_COMPLETE:
 		d.held++
+		// A key with a version counts as an item. But that version may be a tombstone if the board has deleted keys, so then
+		// the lease decides.
 		d.posted[ev.Key] = ev.Version > 0 && (!d.anyDeleted || d.isPosted(ev))
 	case boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_FORCE_RELEASE, boardpb.Kind_KIND_LEASE_EXPIRED, boardpb.Kind_KIND_FAIL:
 		d.held++
@@ -65,10 +71,12 @@ func (d *depth) undo(ev *boardpb.Event) {
 			d.waiting--
 		}
 	case boardpb.Kind_KIND_CANCEL:
-		if ev.Holder != "" {
+		switch {
+		case ev.Holder != "":
 			d.held++
-			// The item was waiting, because it was not parked. With generation 0 it was never claimed, so it cannot have been.
-		} else if ev.Generation == 0 || d.before(ev).Status() != parked {
+		case ev.Generation == 0: // the item was never claimed, so it cannot have been parked
+			d.waiting++
+		case d.before(ev).Status() != parked:
 			d.waiting++
 		}
 	case boardpb.Kind_KIND_DELETE:

@@ -28,7 +28,8 @@ func (t *template) fill(reason, key string) {
 	// In a reason from raftboard work, " | " separates the lines of the standard error.
 	if lead, rest, found := strings.Cut(reason, ": "); found && strings.HasPrefix(lead, commandLead) {
 		t.addLine(lead, key)
-		*t, reason = append(*t, ": "...), strings.ReplaceAll(rest, " | ", "\n")
+		*t = append(*t, ": "...)
+		reason = strings.ReplaceAll(rest, " | ", "\n")
 	}
 	t.addLine(messageLine(reason), key)
 }
@@ -80,8 +81,9 @@ func namesError(word string) bool {
 // addLine appends a line with its varying parts masked. Both the item's key and the last segment of that key count as the key.
 func (t *template) addLine(line, key string) {
 	name := key[strings.LastIndexByte(key, '/')+1:]
-	for before := ""; line != ""; {
-		n := wordLength(line)
+	before := "" // the previous word
+	for line != "" {
+		n := wordLength(line) // how many bytes this round takes from the line
 		switch {
 		case n == 0:
 			// No word starts here, so take one byte. A control character becomes a space. A run of spaces shrinks to one,
@@ -144,9 +146,9 @@ func (t *template) addWord(word, before, after string) {
 		*t = append(*t, word...)
 	case isID(word), len(word) >= 8 && namesID(before) && looksRandom(word):
 		*t = append(*t, idMarker)
-	case isDigit(word[0]), isOfDate(word, before, after): // a number with its unit, as in 1m30s
+	case isDigit(word[0]), isOfDate(word, before, after): // the marker also covers a number's unit, as in 1m30s
 		*t = append(*t, numberMarker)
-	default:
+	default: // each run of digits within the word becomes one marker
 		for i := range len(word) {
 			if !isDigit(word[i]) {
 				*t = append(*t, word[i])
@@ -175,7 +177,9 @@ func namesID(word string) bool {
 func isOfDate(word, before, after string) bool {
 	switch word {
 	case "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "AM", "PM":
-		return before != "" && isDigit(before[0]) || strings.ContainsAny(after[:min(len(after), len(", Jan  1"))], "0123456789")
+		const reach = len(", Jan  1") // the farthest that a date's number stands behind such a word
+		followsNumber := before != "" && isDigit(before[0])
+		return followsNumber || hasDigit(after[:min(len(after), reach)])
 	}
 	return false
 }
@@ -198,12 +202,12 @@ func isStatus(word, before, after string) bool {
 		return false
 	}
 	next, spaced := strings.CutPrefix(after, " ")
-	beforeWord := spaced && next != "" && isAlphanumeric(next[0])
-	beforeCapital := beforeWord && 'A' <= next[0] && next[0] <= 'Z' // 429 Too Many Requests
-	if beforeCapital || follows("http", "1.1", "error", "exception", "response") {
+	wordFollows := spaced && next != "" && isAlphanumeric(next[0])
+	capitalFollows := wordFollows && 'A' <= next[0] && next[0] <= 'Z' // 429 Too Many Requests
+	if capitalFollows || follows("http", "1.1", "error", "exception", "response") {
 		return true
 	}
-	hasUnit := beforeWord && !strings.HasPrefix(next, "from ") && !strings.HasPrefix(next, "for ") // 512 bytes
+	hasUnit := wordFollows && !strings.HasPrefix(next, "from ") && !strings.HasPrefix(next, "for ") // 512 bytes
 	return !hasUnit && (before == "" || follows("returned", "answered", "responded", "said", "received", "got", "with"))
 }
 
@@ -219,7 +223,7 @@ func isID(word string) bool {
 		return !consistsOf(word, isDigit)
 	}
 	tail := word[strings.LastIndexAny(word, "_-")+1:]
-	if len(tail) == len(word) {
+	if len(tail) == len(word) { // the word has no underscore or dash
 		return len(tail) >= 12 && hasDigit(tail)
 	}
 	isRequestID := strings.HasPrefix(word, "req_") && strings.ToLower(tail) != tail

@@ -14,15 +14,19 @@ import (
 )
 
 // To send a result back is to retry its done item. Everything that was made from that result, directly or through other items, is
-// then marked as outdated. An item that has used a result is called its user here. The marks are stored, so they outlast the
-// removal of the items in between. If a later attempt uses a marked result, gapsOf marks that attempt too. Follow-ups, which are
-// stored work for later commits, set the marks. A firing is the record of an event for which triggers still owe items, and it
-// gets a mark as those items would.
+// then marked as outdated. The marks are stored, so they outlast the removal of the items in between. If a later attempt uses a
+// marked result, gapsOf marks that attempt too.
+//
+// The words of this file:
+//   - A user of a result is an item that has used it.
+//   - A follow-up is stored work for later commits. Those of the kind outdatedLeft set the marks.
+//   - A firing is the record of an event for which triggers still owe items. It gets a mark as those items would.
+//   - A ref names one version of a key. Indexes put "kv:" before it.
 
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease) {
-	// head is l's key, or a pattern that matches it. Made records the attempt that made the result. If a follow-up for head
-	// exists already, it begins again only for an earlier result, which more items may have used.
+	// begin starts the follow-up for head, which is l's key or a pattern that matches it. The field Made records the attempt
+	// that made the result. An existing follow-up for head starts again only for an earlier result, which more items may have used.
 	begin := func(head string) {
 		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || endedEarlier(l, made) {
 			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
@@ -32,6 +36,7 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 	for _, walk := range x.WaitersOf(l) {
 		begin(walk.Head)
 	}
+	// The index naming leads from a version to the results that were made from it.
 	if ref := "kv:" + l.ResultRef; x.b.lineage.ancestry.naming.has(ref) {
 		x.outdateVersion(ref, lineage.StatusRev(l))
 	}
@@ -90,8 +95,8 @@ func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*bo
 	return n
 }
 
-// handDownCause runs when the done item l is removed. If a trigger posted l for another item, that item is l's cause. It now
-// becomes the cause of the items that l has triggered, so that a retry of it still finds them.
+// handDownCause runs when the done item l is removed. If a trigger posted l for another item, that item is l's cause. The items
+// that l has triggered inherit this cause, so that a retry of the cause still finds them.
 func (x *Txn) handDownCause(l *boardpb.Lease) {
 	if l.Lineage.GetCauseItem() == "" || x.Lease(l.Lineage.CauseItem) == nil {
 		return
@@ -118,7 +123,8 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 	x.firingsFor(l, func(f *boardpb.Firing) {
 		f = proto.CloneOf(f)
 		handDown(f.Lineage)
-		firingTable.put(x, keyOfFiring(f), f, false)
+		const drop = false
+		firingTable.put(x, keyOfFiring(f), f, drop)
 	})
 }
 
@@ -126,10 +132,13 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 // meanwhile is not missed, because it moves to an index whose pass comes later.
 func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)
-	passes, from, taken := x.passesOverUsers(f), f.From, 0
+	passes := x.passesOverUsers(f)
+	// f.Key is a key, a pattern, or a rev and a ref with a space between them. The slice cuts off such a rev.
+	source := f.Key[strings.IndexByte(f.Key, ' ')+1:]
+	from := f.From // the user at which the pass goes on; "" after a pass that has reached its end
+	taken := 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
-		// f.Key is a key, a pattern, or a rev and a ref with a space between them. The slice cuts off such a rev.
-		from = x.walkKeys(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
+		from = x.walkKeys(passes[pass].pairs, source, from, func(key string) bool {
 			if !x.takesAnotherItem(taken) {
 				return false
 			}

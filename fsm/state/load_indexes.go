@@ -36,8 +36,8 @@ type currentItems struct {
 
 type keyItems struct {
 	items []*packed
-	head  uint64
-	space int32
+	head  uint64 // a few bytes of the key; see Space.Head
+	space int32  // the number of the key's namespace, or -1
 }
 
 func (c *currentItems) add(space *Space, key string, items []*packed) {
@@ -45,16 +45,18 @@ func (c *currentItems) add(space *Space, key string, items []*packed) {
 	if space != nil {
 		k.head, k.space = space.Head(key), int32(space.Number)
 	}
-	c.keys, c.count = append(c.keys, k), c.count+len(items)
+	c.keys = append(c.keys, k)
+	c.count += len(items)
 }
 
 // order returns the items by rev, and their authors.
 func (c *currentItems) order(m *meter) (order, authors) {
 	type item struct {
 		stored      *packed
-		key, author uint32
+		key, author uint32 // the key's index in c.keys, and the author's number in who
 	}
-	all, who := make([]atRev[item], 0, c.count), newAuthors()
+	all := make([]atRev[item], 0, c.count)
+	who := newAuthors()
 	for i, k := range c.keys {
 		for _, e := range k.items {
 			m.spend(1)
@@ -62,10 +64,10 @@ func (c *currentItems) order(m *meter) (order, authors) {
 		}
 	}
 	var o order
-	for _, i := range byRev(all, m) {
+	for _, next := range byRev(all, m) {
 		m.spend(1)
-		k := &c.keys[i.value.key]
-		o.blockFor(i.rev).fill(i.value.stored, i.rev, k.head, k.space, i.value.author)
+		k := &c.keys[next.value.key]
+		o.blockFor(next.rev).fill(next.value.stored, next.rev, k.head, k.space, next.value.author)
 	}
 	return o, who
 }
@@ -117,14 +119,16 @@ func byRev[V any](all []atRev[V], m *meter) []atRev[V] {
 	}
 	sorted := make([]atRev[V], len(all))
 	for shift := 0; differ>>shift > 0; shift += bits {
-		var next [1 << bits]int // where the next value with these bits goes
+		// next first counts the values that have each pattern of bits. The counts then become the places where those values go.
+		var next [1 << bits]int
 		for i := range all {
 			m.spendLittle(i)
 			next[all[i].rev>>shift%(1<<bits)]++
 		}
 		before := 0
 		for i, n := range &next {
-			next[i], before = before, before+n
+			next[i] = before
+			before += n
 		}
 		for i := range all {
 			m.spendLittle(i)

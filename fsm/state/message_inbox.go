@@ -11,7 +11,10 @@ import (
 // The inbox of a name has the messages that mention it or reply to it. An inbox stores nothing: it is one more index of the
 // messages. The board stores how far a name has read its inbox, and how far it has read its news, which are reports of changes on
 // the board. Each of these read positions is a Watermark record. Its Principal is inboxReader or newsReader, which no real name
-// can be, and its field Desk holds the reader's name.
+// can be, and its field Desk holds the reader's name. Its thread is always 0.
+//
+// All indexes of messages share the sorted set board.said. An "order" is the prefix of one index in that set, and a "place" is the
+// key of one message in an order.
 
 const (
 	inboxReader = "@inbox"
@@ -135,7 +138,7 @@ func (x *Txn) withdrawArchived() {
 			for _, place := range x.b.inboxPlaces(old) {
 				x.b.said.Delete(place)
 			}
-			x.b.talked = nil
+			x.b.talked = nil // said has changed, so the next View needs a new copy of it
 		}
 	}
 }
@@ -161,6 +164,7 @@ func (b *Board) RepliesAfter(to, after uint64, each func(*boardpb.Posted) bool) 
 }
 
 func (b *Board) forward(order string, after uint64, each func(*boardpb.Posted) bool) {
+	// No message's number is above the constant most, which keeps the addition from overflowing.
 	ascendNumbers(treesOf(b).said, order, min(after, most)+1, func(n uint64) bool {
 		p := b.Message(n)
 		return p == nil || each(p)
@@ -231,15 +235,15 @@ func (x *Txn) MarkRead(name string, message, rev uint64) {
 }
 
 // followSentBack updates the index of the results that a retry has sent back, which is sorted by worker and rev.
-func (b *board) followSentBack(key string, old, l *boardpb.Retried) {
-	if old.GetRev() == l.GetRev() {
+func (b *board) followSentBack(key string, old, next *boardpb.Retried) {
+	if old.GetRev() == next.GetRev() {
 		return
 	}
 	if old.GetRev() > 0 {
 		b.sentBack.remove(old.Worker, revKey(old.Rev, key))
 	}
-	if l.GetRev() > 0 {
-		b.sentBack.add(l.Worker, revKey(l.Rev, key))
+	if next.GetRev() > 0 {
+		b.sentBack.add(next.Worker, revKey(next.Rev, key))
 	}
 }
 

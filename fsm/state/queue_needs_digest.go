@@ -48,7 +48,7 @@ func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *p
 	if before != nil && before.large() != nil {
 		h = before.large().needsHash
 	}
-	e.start('L', board)
+	e.start('L', board) // the letter tags the record as a lease
 	// The head, which is the part before the needs, is written to e.b. The saved hash is of use only if head and needs are
 	// unchanged.
 	e.writeLeaseHead(v)

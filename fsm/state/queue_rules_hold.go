@@ -35,6 +35,9 @@ func (r RuleState) Hold(grants, leases int) (h Hold) {
 	return h
 }
 
+// holdOnOneFreeKey is Hold for the usual claim, which takes one grant and adds one lease.
+func (r RuleState) holdOnOneFreeKey() Hold { return r.Hold(1, 1) }
+
 func (r RuleState) holdWithoutBudgets(grants, leases int) (h Hold) {
 	switch {
 	case r.GetPaused():
@@ -118,7 +121,7 @@ func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
 func (b *Board) HoldOn(key string) (h Hold) {
 	for _, r := range b.RuleStates() {
 		if r.Matcher.Match(key) {
-			h = h.or(r.Hold(1, 1))
+			h = h.or(r.holdOnOneFreeKey())
 		}
 	}
 	return h
@@ -133,7 +136,7 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 	for _, r := range x.rules {
 		old, _ := ruleTable.on(x.b).get(r.pattern.text)
 		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
-		opened := before.Hold(1, 1).Why != "" && after.Hold(1, 1).Why == ""
+		opened := before.holdOnOneFreeKey().Why != "" && after.holdOnOneFreeKey().Why == ""
 		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
 		// opened covers only claims of one free key. A waiting claim of several keys or for a takeover (see isUneven) may fit
 		// after any change of the rule, or after any lease has ended.
@@ -151,8 +154,11 @@ func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 	fill := func(sign int) {
 		for _, p := range patterns {
 			r := x.Rule(p.text)
-			// Pretend that more jobs run: enough to reach the limit, and under a budget MaxRate more, as a very large number.
-			x.b.rules.get(p).staged.running += sign * (int(r.GetMaxRunning()) + MaxRate*min(1, len(r.GetBudgets())))
+			pretendedJobs := int(r.GetMaxRunning())
+			if len(r.GetBudgets()) > 0 {
+				pretendedJobs += MaxRate // this only serves as a very large number
+			}
+			x.b.rules.get(p).staged.running += sign * pretendedJobs
 		}
 	}
 	fill(+1)
@@ -164,7 +170,7 @@ func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 	return x.b.wanted.uneven > 0 || slices.ContainsFunc(patterns, func(p Pattern) bool {
 		r := x.b.rules.get(p)
-		return r == nil || x.ruleState(r).Hold(1, 1).Why == ""
+		return r == nil || x.ruleState(r).holdOnOneFreeKey().Why == ""
 	})
 }
 
@@ -173,6 +179,7 @@ func isUneven(o *boardpb.Claim) bool { return len(o.GetKeys()) > 1 || o.GetTakeo
 
 // awaited tells whether a waiting claim may take a key of a pattern.
 func (x *Txn) awaited(p Pattern) (found bool) {
+	// wanted indexes the waiting claims. Each element of wanted.keys begins with a key that a claim names, and a NUL.
 	x.b.wanted.keys.Ascend(p.Prefix(), func(at string) bool {
 		key, _, _ := strings.Cut(at, "\x00")
 		found = p.Match(key)

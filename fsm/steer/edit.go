@@ -18,17 +18,22 @@ type editor struct {
 }
 
 func edit(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
-	e := editor{newStep(x, op.Items, ready, delayed, blocked, parked), op, &state.CycleSearch{ThroughParked: true, SameWaits: op.After == nil}}
-	byDefault := len(op.Items.Statuses) == 0
-	if byDefault && e.single() {
+	e := editor{
+		step:   newStep(x, op.Items, ready, delayed, blocked, parked), // these statuses are the default
+		op:     op,
+		cycles: &state.CycleSearch{ThroughParked: true, SameWaits: op.After == nil},
+	}
+	namesNoStatus := len(op.Items.Statuses) == 0
+	if namesNoStatus && e.single() {
 		e.statuses = append(e.statuses, cancelled, done)
 	}
 	if op.DelayMs != nil && !e.changesMoreThanDelay() { // an item that has ended has no delay
 		e.statuses = slices.DeleteFunc(slices.Clone(e.statuses), func(s boardpb.ItemStatus) bool { return s == parked || s == cancelled || s == done })
 	}
-	// An edit never visits a held item. If the caller named no statuses, it counts such items for the answer.
+	// run asks the callback whether to visit a held item, which an edit never does. If the caller named no statuses, the callback
+	// counts such items for the answer.
 	return e.run(e.visit, held, func(*boardpb.Lease) bool {
-		if byDefault {
+		if namesNoStatus {
 			e.tally.Held++
 		}
 		return false
@@ -68,6 +73,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if e.items.DryRun {
 		return true, nil
 	}
+	// e.changes measures how full the step is. An item weighs more with long lists of prerequisites, or with a large value.
 	e.changes += weight(len(l.Needs)+len(l.After)+len(op.Needs.GetKeys())+len(op.After.GetKeys())) + len(op.Value)*state.SteerPerStep/state.SteerStepBytes
 	if need := e.growth(l); need > 0 {
 		if r := board.RoomFor(x, l.Key, need); r != nil {
@@ -114,7 +120,8 @@ func (e editor) growth(l *boardpb.Lease) uint64 {
 		before, after = state.NeedsBytes(l.Needs), state.NeedsBytes(e.op.Needs.Keys)
 	}
 	if e.op.After != nil {
-		before, after = before+state.NeedsBytes(l.After), after+state.NeedsBytes(e.op.After.Keys)
+		before += state.NeedsBytes(l.After)
+		after += state.NeedsBytes(e.op.After.Keys)
 	}
 	return after - min(before, after)
 }
@@ -134,7 +141,8 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	}
 	// Search for a cycle as if the item were queued and had its new prerequisites.
 	proposed := state.CloneLease(l)
-	proposed.State, proposed.Cancelled = boardpb.LeaseState_LEASE_STATE_FREE, false
+	proposed.State = boardpb.LeaseState_LEASE_STATE_FREE
+	proposed.Cancelled = false
 	if e.op.Needs != nil {
 		proposed.Needs, proposed.NeedsPos = needs, e.x.NextQueuePos()
 	}

@@ -7,9 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A cancel, retry or edit with a long list of keys comes as several commands, called parts. Each part includes the first key
-// of the next. The board grants no claim in between, so the list acts as one command. While it waits for the next part, it
-// stores the command with only that key as its selection.
+// A cancel, retry or edit with a long list of keys comes as several commands, called parts. Each part names the first key of
+// the next part in NextKey. The board grants no claim in between, so the list acts as one command. While the board waits for the
+// next part, it stores the command with nothing but NextKey in its selection. Txn.Steering returns the stored command.
 
 // endPart is called when the Txn's command has dealt with all its items. It makes the board wait for the next part, if any.
 func endPart(x *state.Txn) {

@@ -21,6 +21,7 @@ func (f *Files) AuthorityExpires() (end time.Time) {
 			if cert.CheckSignatureFrom(root) != nil {
 				continue
 			}
+			// root has signed chain[i], so this is a path of trust. chain[0] is the certificate in use, and not an issuer.
 			issuers := append([]*x509.Certificate{root}, chain[1:i+1]...)
 			first := slices.MinFunc(issuers, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 			// One valid path to a trusted authority is enough, so the path that lasts longest counts.

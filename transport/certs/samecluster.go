@@ -11,8 +11,9 @@ import (
 func forOwnCluster(config *tls.Config) *tls.Config {
 	certificate := config.GetCertificate
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		// Only a connection that is wrapped in a samecluster.Conn makes this check.
-		if conn, checks := hello.Conn.(*opening).Conn.(*samecluster.Conn); checks && !conn.Admits(hello) {
+		// This package wraps each connection in an opening. The check applies only if a samecluster.Conn is inside.
+		inner := hello.Conn.(*opening).Conn
+		if conn, knowsCluster := inner.(*samecluster.Conn); knowsCluster && !conn.Admits(hello) {
 			return nil, nil
 		}
 		return certificate(hello)

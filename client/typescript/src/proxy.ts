@@ -91,6 +91,7 @@ export function proxyFor(node: URL, env = process.env): OutgoingProxy | undefine
   return new OutgoingProxy(variable, value, `${node.hostname}:${port}`);
 }
 
+/** Whether an entry of NO_PROXY covers a host. It is `*`, a domain, an address or a subnet, and may end in `:PORT`. */
 function matches(entry: string, host: string, port: string): boolean {
   const [, name = entry, onlyPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (!name || onlyPort !== port) return false;

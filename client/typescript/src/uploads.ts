@@ -18,14 +18,15 @@ type SendPiece = (call: Call) => Promise<Answer>;
 export async function uploadPaths(send: SendPiece, paths: readonly string[]): Promise<Attachment[]> {
   const found: LocalFile[] = [];
   for (const path of paths) {
-    const [root, before] = [await realpath(path), found.length];
+    const root = await realpath(path);
+    const before = found.length;
     await find(found, root, root, basename(resolve(path)));
     if (found.length === before) throw failure("bad_request", `the directory ${path} has no files`, "leave it out");
   }
   return uploadAll(send, found);
 }
 
-/** Files that the board can never take would be the same after another run, so they park the item. */
+/** Uploads a job's output directory. If the board can never take its files, another run cannot help, so the error parks the item. */
 export async function uploadOutputs(send: SendPiece, directory: string): Promise<Attachment[]> {
   if (!existsSync(directory)) return []; // The job has removed it.
   try {
@@ -44,6 +45,7 @@ export async function hasFiles(directory: string | undefined): Promise<boolean> 
   return (await readdir(directory, { recursive: true, withFileTypes: true })).some((entry) => !entry.isDirectory());
 }
 
+/** Adds the file at `path`, or all files below it, to `found` under `name`. A link must lead to a file within `root`. */
 async function find(found: LocalFile[], root: string, path: string, name: string): Promise<void> {
   if ((await lstat(path)).isDirectory()) {
     for (const child of (await readdir(path)).sort()) await find(found, root, join(path, child), name ? `${name}/${child}` : child);
@@ -70,27 +72,27 @@ async function uploadAll(send: SendPiece, files: LocalFile[]): Promise<Attachmen
   return uploaded;
 }
 
-async function upload(send: SendPiece, file: LocalFile, starts: number): Promise<Attachment> {
+async function upload(send: SendPiece, file: LocalFile, startsLeft: number): Promise<Attachment> {
   const { name, stats } = file;
   const hash = createHash("sha256");
   let answer: Answer = {};
-  let start: string | undefined;
+  let firstBytes: string | undefined;
   try {
     for await (const body of pieces(file)) {
-      start ??= body.toString("latin1", 0, 4);
+      firstBytes ??= body.toString("latin1", 0, 4);
       hash.update(body);
       answer = await send({ body, query: { name, size: stats.size, resume: answer.resume }, waitMs: STORE_WAIT_MS, idempotencyKey: "" });
     }
   } catch (error) {
     const isForgotten = hasCode(error, "not_found") && error.details.field === "resume";
-    if (!isForgotten || starts === 1) throw error;
-    return upload(send, file, starts - 1);
+    if (!isForgotten || startsLeft === 1) throw error;
+    return upload(send, file, startsLeft - 1);
   }
   if (answer.attachment?.sha256 !== hash.digest("hex")) {
     throw failure("attachment_lost", `${name} has arrived with another SHA-256`, "upload it again");
   }
-  // Windows has no executable bit, so a script would not run on a worker with Linux.
-  const isProgram = process.platform === "win32" ? start?.startsWith("#!") || start === "\x7fELF" : stats.mode & 0o100;
+  // Windows has no executable bit, so the first bytes decide there. Otherwise a script would not run on a worker with Linux.
+  const isProgram = process.platform === "win32" ? firstBytes?.startsWith("#!") || firstBytes === "\x7fELF" : stats.mode & 0o100;
   const isExecutable = answer.takes_executable && isProgram;
   return isExecutable ? { ...answer.attachment, executable: true } : answer.attachment;
 }

@@ -38,10 +38,10 @@ export class Worker {
   readonly #pausedSlots = new PausedSlots();
   readonly #reporter: Reporter;
   readonly #keeper: Keeper;
-  #claim: Answer = {};
+  #claim: Answer = {}; // What the bodies of all this worker's claims have in common.
   #jobOptions: WorkOptions = {};
   #error: unknown;
-  #counting = false;
+  #counting = false; // #stopIfEmpty is waiting for the queue's counts.
   #explainIdleAt = now() + QUIET_IDLE_MS;
   #lookedForNested = false;
   #firstSignal: NodeJS.Signals | undefined;
@@ -104,6 +104,7 @@ export class Worker {
   }
 
   #stop(error?: unknown): void {
+    // A call that the drain has aborted throws the drain's own reason, which is no failure.
     if (error !== this.#draining.reason) this.#error ??= error;
     this.#drain.abort();
     const { drainTimeoutMs } = this.options;
@@ -158,7 +159,8 @@ export class Worker {
   }
 
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
-    const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty, () => this.#keeper.renewedAt(slot.loop));
+    const waitsForRoom = !this.options.untilEmpty;
+    const lease = new Lease(this.session, grant, this.#draining, waitsForRoom, () => this.#keeper.renewedAt(slot.loop));
     const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.#jobOptions);
     this.#keeper.expect(grant.ttl_ms);
     this.#running.add(attempt);
@@ -175,20 +177,25 @@ export class Worker {
       this.#explainIdleAt = Math.max(this.#explainIdleAt, now() + QUIET_IDLE_MS);
       await attempt.close();
       if (lease.cause === "time_limit") slot.overdue = grant.lease;
+      // The loop may still hold something: a lock that the job took with a tool, or a lease whose request got no answer.
       if ((attempt.wasAgent || lease.gaveUp) && !attempt.next) await this.#closeLoop(slot);
     }
   }
 
   async #acquire(slot: Slot): Promise<Granted | undefined> {
-    let asked = await this.#ask(slot, 0);
-    // A slot is settled if it has an item, or if the board passes it over because its jobs fail. It then must not wait for the others.
+    let asked = await this.#ask(slot, 0); // The first claim does not wait.
+    // A slot is settled if it has an item, or if the board passes it over because its jobs fail. A settled slot stays out of #waiting.
     const settled = () => asked.grant.lease || ["left_to_other_slots", "slot_paused"].includes(asked.grant.field);
     const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
     if (!settled()) {
       await this.#noteNearMiss();
       await this.#stopIfEmpty();
       await this.#waiting.take(async () => {
-        for (asked = await this.#ask(slot, WAIT_MS); !settled(); asked = await this.#ask(slot, WAIT_MS)) await rest();
+        asked = await this.#ask(slot, WAIT_MS);
+        while (!settled()) {
+          await rest();
+          asked = await this.#ask(slot, WAIT_MS);
+        }
       });
     }
     if (!asked.grant.lease) await rest(); // It pauses outside #waiting, so that a healthier slot can wait meanwhile.
@@ -201,7 +208,8 @@ export class Worker {
     const call = waitMs ? this.#untilDrained : { persists: () => !this.#draining.aborted };
     if (!slot.loop) slot.nonce = `job-${randomName()}`;
     slot.loop ??= await this.#openLoop(slot.nonce, { persists: () => !this.#draining.aborted }, slot.number);
-    const [askedAt, body] = [now(), { ...this.#claim, loop: slot.loop, wait_ms: waitMs }];
+    const askedAt = now();
+    const body = { ...this.#claim, loop: slot.loop, wait_ms: waitMs };
     try {
       return { askedAt, grant: await this.session.send("POST", "claims", { ...call, body, waitMs, headers: CLAIM_HEADERS }) };
     } catch (error) {
@@ -264,7 +272,9 @@ export class Worker {
   /** The loop of a slot falls silent during a long job, or ends with it, so the worker renews one more loop for itself. */
   async #stayPresent(call: Call): Promise<void> {
     const draining = this.#draining.aborted;
-    if (now() - this.#presence.at < PRESENCE_MS && (draining === this.#presence.draining || !this.#running.size)) return;
+    const isRecent = now() - this.#presence.at < PRESENCE_MS;
+    const mustAnnounceDrain = draining !== this.#presence.draining && this.#running.size > 0;
+    if (isRecent && !mustAnnounceDrain) return;
     const before = this.#presence.loop;
     this.#presence = { at: now(), draining, loop: await this.#openLoop(this.#id, call) };
     if (before && before !== this.#presence.loop) this.#keeper.remove(before);
@@ -312,6 +322,7 @@ export class Worker {
     const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some((count) => typeof count === "number" && count > 0);
     if (matchesNothing)
       this.session.warnSeldom(`empty ${this.pattern}`, `no item matches "${this.pattern}", so the worker has done nothing`);
+    // Feeders are items elsewhere for which a trigger will post into this queue.
     if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);
     const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
     if (queue.stranded) {

@@ -67,6 +67,7 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 	if n, _ := v.StoredTotals(); n > 0 {
 		s.users, s.complete = v.FileUsers()
 	}
+	// due tells whether the time t has come. It also keeps the earliest of the future times in nextDueT.
 	due := func(t int64) bool {
 		if t > nowT && t != never {
 			nextDueT = min(cmp.Or(nextDueT, t), t)
@@ -75,7 +76,8 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 	}
 	var files, abandoned []string
 	for f := range v.StoredFiles() {
-		if !slices.Equal(f.Boards, s.users[f.Sha256]) || due(min(s.removedAt(f), awaitedUntil(f))) {
+		usersChanged := !slices.Equal(f.Boards, s.users[f.Sha256])
+		if usersChanged || due(min(s.removedAt(f), awaitedUntil(f))) {
 			files = append(files, f.Sha256)
 		}
 	}
@@ -108,7 +110,7 @@ func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boa
 			discard(x, u, u.Sha256)
 		}
 	}
-	for _, id := range o.Deleted {
+	for _, id := range o.Deleted { // the bytes of these discarded uploads have left the store, so their records go too
 		if x.Upload(id).GetDiscarded() {
 			x.PutUpload(id, nil)
 		}

@@ -24,8 +24,9 @@ func (s stamp) String() string {
 
 func parseStamp(text string) (stamp, bool) {
 	i := strings.LastIndexByte(text, '-')
-	incarnation := text[:max(i, 0)]
-	if i == 0 || i > 64 || strings.TrimLeft(incarnation, "0123456789abcdef-") != "" {
+	incarnation := text[:max(i, 0)] // empty if there is no dash
+	isHexAndDashes := strings.TrimLeft(incarnation, "0123456789abcdef-") == ""
+	if i == 0 || len(incarnation) > 64 || !isHexAndDashes {
 		return stamp{}, false
 	}
 	number, err := strconv.ParseUint(text[i+1:], 10, 63)

@@ -51,20 +51,22 @@ func (g *guess) put(name, text string) {
 	if g.find(name) == nil {
 		g.given = append(g.given, given{name: name})
 	}
-	*g.find(name), g.changed = given{name: name, text: text}, true
+	*g.find(name) = given{name: name, text: text}
+	g.changed = true
 }
 
+// takesValue tells whether the route's whole body is the value to store.
 func (g *guess) takesValue() bool { return g.target.id == "setKey" || g.target.id == "appendItem" }
 
-// isOpaque tells whether the body has members that are passed on unread.
+// isOpaque tells whether the body was kept in one piece although it is not a value to store. Its members are then passed on unread.
 func (g *guess) isOpaque() bool { return len(g.value) > 0 && !g.takesValue() }
 
 // gather collects the request's query parameters and body members, under the names that the route has
 // for them. It returns false if the request cannot be corrected.
 func (g *guess) gather() bool {
-	query, malformed := url.ParseQuery(g.r.URL.RawQuery)
-	body, unread := g.readBody()
-	if malformed != nil || unread != nil || len(g.r.URL.RawQuery) > maxGuessBytes {
+	query, queryErr := url.ParseQuery(g.r.URL.RawQuery)
+	body, bodyErr := g.readBody()
+	if queryErr != nil || bodyErr != nil || len(g.r.URL.RawQuery) > maxGuessBytes {
 		return false
 	}
 	in := g.target.handler.input
@@ -163,7 +165,7 @@ func (g *guess) completeValue() bool {
 
 func (g *guess) moveValueToBody() {
 	if v := g.find("value"); v != nil {
-		g.value = v.asJSON(&field{})
+		g.value = v.asJSON(&field{}) // a field without a type takes any JSON
 		g.given = slices.DeleteFunc(g.given, func(v given) bool { return v.name == "value" })
 	}
 }
@@ -176,17 +178,19 @@ func (g *guess) take(v given) {
 			continue
 		}
 		renamed := given{name, v.text, v.raw}
-		if name != v.name && strings.HasSuffix(name, "_ms") && !strings.HasSuffix(v.name, "_ms") {
+		renamedToMillis := name != v.name && strings.HasSuffix(name, "_ms")
+		if renamedToMillis && !strings.HasSuffix(v.name, "_ms") {
 			renamed = given{name: name, text: inMillis(v.text)}
 		}
 		if g.accepts(renamed) || name == "value" && g.takesValue() {
-			if name != v.name && strings.HasSuffix(name, "_ms") {
+			if renamedToMillis {
 				g.note(name + " counts milliseconds")
 			}
 			g.given = append(g.given, renamed)
 			return
 		}
 	}
+	// The route accepts the field under no name. It may still be needless, belong to the key, or name the caller.
 	for _, row := range needlessFields {
 		if hasWord(row.ids, g.target.id) && hasWord(row.theirs, v.name) {
 			g.note(row.note)

@@ -44,6 +44,8 @@ func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant
 			return nil, err
 		}
 	}
+	// A grant that was waited for is provisional until it is confirmed, as above. Keepalives of the loop do not renew it yet.
+	// That matters only in the caller's own loop, and not in a private one, which the gateway opens for a caller without a loop.
 	if c.confirmMs > 0 && !c.private {
 		if err := c.cover(ctx, holder, res); err != nil {
 			return nil, err
@@ -98,7 +100,8 @@ func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) err
 	for i, one := range leases {
 		now := answers[i]
 		one.ExpiresTMs, one.ExpiresInMs = now.ExpiresTMs, now.ExpiresInMs
-		res.TMs, res.WallMs, res.Ended = now.TMs, now.WallMs, append(res.Ended, now.Ended...)
+		res.TMs, res.WallMs = now.TMs, now.WallMs
+		res.Ended = append(res.Ended, now.Ended...)
 	}
 	return nil
 }
@@ -106,7 +109,8 @@ func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) err
 // cover claims the keys of a confirmed grant again, because only then do the loop's keepalives renew their leases. One
 // transaction could confirm and claim at once, but hooks would take it for a write of the caller.
 func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) error {
-	leases, op := perKey(res), &boardpb.Claim{}
+	leases := perKey(res)
+	op := &boardpb.Claim{}
 	for _, one := range leases {
 		op.Keys = append(op.Keys, one.Key)
 	}
@@ -133,6 +137,7 @@ func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) err
 // giveBack releases a grant that nobody was told of. If that fails, the lease runs out.
 func (c *claim) giveBack(ctx context.Context, h Handle) {
 	who := c.who
-	who.Key = ""
-	_, _ = c.loops.Release(inprocess.Patient(ctx), who, h, true)
+	who.Key = "" // the caller's idempotency key belongs to the claim
+	const refundAttempt = true
+	_, _ = c.loops.Release(inprocess.Patient(ctx), who, h, refundAttempt)
 }

@@ -142,14 +142,16 @@ func (s Store) Save(p Profile, authorities []byte, token string) (Profile, error
 	if err != nil {
 		return p, err
 	}
-	p.Dir, p.Version, p.Changed = at.Dir, version, time.Now()
+	p.Dir = at.Dir
+	p.Version = version
+	p.Changed = time.Now()
 	if err := platform.MakeDirs(p.Dir, 0o700); err != nil {
 		return p, err
 	}
 	_ = os.Chmod(p.Dir, 0o700) // it may have existed; some file systems have no modes
 	// If the profile held a login to another cluster, its token is emptied first. The settings follow, and the new token comes
 	// last. In this order, no reader takes the token or the authority of one cluster for those of another.
-	if _, missing := os.Stat(p.TokenFile()); missing == nil && p.CheckCluster() != nil {
+	if _, statErr := os.Stat(p.TokenFile()); statErr == nil && p.CheckCluster() != nil {
 		if err := replaceFile(p.TokenFile(), nil); err != nil {
 			return p, err
 		}
@@ -189,7 +191,7 @@ func (s Store) Remove(name string) error {
 	}
 	if current, _ := s.Current(); current == name {
 		err = s.Use(None)
-	} else if _, missing := os.Lstat(p.Dir); errors.Is(missing, fs.ErrNotExist) {
+	} else if _, statErr := os.Lstat(p.Dir); errors.Is(statErr, fs.ErrNotExist) {
 		return fmt.Errorf("%w %s in %s", ErrMissing, name, s.profilesDir())
 	}
 	return errors.Join(err, os.RemoveAll(p.Dir))

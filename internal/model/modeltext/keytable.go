@@ -21,11 +21,14 @@ func keyTable(namespaces []*boardpb.Namespace, room int, rest string) string {
 	}
 	for i := len(lines) - 1; i >= 0 && size+len(note) > room; i-- {
 		short := namespaces[i].GetPattern() + " (" + howWritten(namespaces[i]) + ")\n"
-		size, lines[i] = size-len(lines[i])+len(short), short
+		size += len(short) - len(lines[i])
+		lines[i] = short
 		note = "Some purposes are left out" + rest + ".\n"
 	}
 	for len(lines) > 0 && size+len(note) > room {
-		size, lines = size-len(lines[len(lines)-1]), lines[:len(lines)-1]
+		last := len(lines) - 1
+		size -= len(lines[last])
+		lines = lines[:last]
 		note = fmt.Sprintf("Purposes and %d more patterns are left out%s.\n", len(namespaces)-len(lines), rest)
 	}
 	return heading + strings.Join(lines, "") + note
@@ -39,7 +42,7 @@ func howWritten(ns *boardpb.Namespace) string {
 	case boardpb.Mode_MODE_OWNED:
 		return "first * is you"
 	case boardpb.Mode_MODE_LEASED:
-		return strings.TrimSuffix("claim; posted by "+writer, "; posted by ")
+		return strings.TrimSuffix("claim; posted by "+writer, "; posted by ") // just "claim" if no writer is named
 	case boardpb.Mode_MODE_SINGLE:
 		return "by " + writer
 	case boardpb.Mode_MODE_ONCE:

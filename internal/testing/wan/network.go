@@ -49,7 +49,8 @@ func (n *Network) Attach(namespace, address string) error {
 	}
 	n.attaching.Lock()
 	defer n.attaching.Unlock()
-	h, index := host{namespace, addr, device}, len(n.hosts)
+	h := host{namespace, addr, device}
+	index := len(n.hosts)
 	n.hosts = append(n.hosts, h)
 	n.running.Go(func() { n.forward(h) })
 	err = ip(namespace, "link set lo up\nlink set %[1]s txqueuelen 5000 up\naddress add %[2]s/32 dev %[1]s", deviceName, addr)
@@ -60,7 +61,8 @@ func (n *Network) Attach(namespace, address string) error {
 }
 
 func (n *Network) connect(from, to int) error {
-	sender, receiver, l := n.hosts[from], n.hosts[to], newLink(n.shapes(from, to), rand.Uint64())
+	sender, receiver := n.hosts[from], n.hosts[to]
+	l := newLink(n.shapes(from, to), rand.Uint64())
 	n.mu.Lock()
 	n.links[[2]netip.Addr{sender.addr, receiver.addr}] = l
 	n.mu.Unlock()

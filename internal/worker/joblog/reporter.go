@@ -24,7 +24,7 @@ const (
 	// The output in one report follows the speed of the link.
 	leastReportBytes, firstReportBytes = 4 << 10, 64 << 10
 	mostReportBytes                    = boardpb.MaxReportBytes - 2*boardpb.LogTailBytes // so that one more log always fits
-	leastShare                         = 256
+	leastShare                         = 256                                             // of a report's bytes, for one log
 
 	// These bound the ended attempts whose logs are still unsent. Beyond maxEndedBytes, the older ones keep only lastWords bytes
 	// of each stream. Beyond maxEnded attempts, the oldest are dropped, unless they have counts.
@@ -142,17 +142,23 @@ func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue boo
 		return false, ctx.Err()
 	}
 	due := r.due(goals)
-	room, report, bytes, printed := r.room(fairShare(due, r.reportBytes)), &boardpb.Report{}, 0, 0
-	var parcels []parcel
+	room := r.room(fairShare(due, r.reportBytes))
+	report := &boardpb.Report{}
+	bytes, printed := 0, 0 // the size of the report, and of the jobs' output in it
+	var parcels []parcel   // a parcel is one log's part of the report
 	for _, c := range due {
-		if len(parcels) == boardpb.MaxReports || printed > mostReportBytes || bytes > r.reportBytes*3/2 { // the others are first in the next round
+		isFull := len(parcels) == boardpb.MaxReports || printed > mostReportBytes || bytes > r.reportBytes*3/2
+		if isFull { // the remaining logs are first in the next round
 			break
 		}
 		c.log.mu.Lock()
-		if p := c.log.pack(room, false, c.changes); p.report == nil {
-			c.log.returned(p, true)
+		const withCompletion = false
+		if p := c.log.pack(room, withCompletion, c.changes); p.report == nil {
+			c.log.returned(p, true) // there is nothing to send, so the parcel counts as delivered
 		} else {
-			parcels, report.Attempts, bytes = append(parcels, p), append(report.Attempts, p.report), bytes+proto.Size(p.report)
+			parcels = append(parcels, p)
+			report.Attempts = append(report.Attempts, p.report)
+			bytes += proto.Size(p.report)
 			printed += sizeOf(p.report.Output)
 		}
 		c.log.mu.Unlock()
@@ -164,8 +170,9 @@ func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue boo
 	for _, p := range parcels {
 		p.log.mu.Lock()
 		p.log.refusal = refusalOf(res, p.log)
-		// A parcel is sent again after an error, and also if settleCause has just changed the progress.
-		p.log.returned(p, err == nil && !p.log.settleCause(res.GetField() == boardpb.FieldLogsOff))
+		// If the board keeps no output, settleCause may move a failure's cause into the progress. The parcel must then be sent again.
+		delivered := err == nil && !p.log.settleCause(res.GetField() == boardpb.FieldLogsOff)
+		p.log.returned(p, delivered)
 		p.log.mu.Unlock()
 	}
 	return true, err
@@ -205,7 +212,7 @@ func (r *Reporter) send(ctx context.Context, report *boardpb.Report, bytes int) 
 	return res, err
 }
 
-// candidate is a log at the time when its output was masked.
+// candidate is a log that is due, with its state at the time when the secrets in its output were masked.
 type candidate struct {
 	log     *Log
 	changes uint64
@@ -223,9 +230,12 @@ func (r *Reporter) due(goals map[*Log]uint64) (due []candidate) {
 	for _, l := range r.Waiting(nil) {
 		l.mu.Lock()
 		wanted := goals == nil && l.isWorthReport(muted) || l.delivered < goals[l]
-		if l.endingCommands == 0 && wanted {
+		isEnding := l.endingCommands != 0 // a command that ends the attempt is in flight
+		if wanted && !isEnding {
 			l.mask(list, !l.ended)
-			due = append(due, candidate{l, l.changes, l.waitsSince, sizeOf(l.unsent(true)), l.ended})
+			const withStdout = true
+			bytes := sizeOf(l.unsent(withStdout))
+			due = append(due, candidate{log: l, changes: l.changes, since: l.waitsSince, bytes: bytes, ended: l.ended})
 		}
 		l.mu.Unlock()
 	}
@@ -255,9 +265,10 @@ func shed(due []candidate) []candidate {
 		}
 		l := c.log
 		l.mu.Lock()
-		count, bytes = count+1, bytes+sizeOf(l.tail)
+		count++
+		bytes += sizeOf(l.tail)
 		if count > maxEnded && len(l.counts) == 0 {
-			l.returned(parcel{changes: l.changes}, true)
+			l.returned(parcel{changes: l.changes}, true) // this drops the log, by counting all of it as delivered
 			due[i].log = nil
 		} else if bytes > maxEndedBytes {
 			l.tail = logtail.Append(nil, newest(l.tail, lastWords)...)
@@ -276,5 +287,5 @@ func fairShare(due []candidate, reportBytes int) int {
 		}
 		reportBytes -= c.bytes
 	}
-	return 2 * boardpb.LogTailBytes
+	return 2 * boardpb.LogTailBytes // all logs fit, so none is held back
 }

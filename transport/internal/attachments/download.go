@@ -92,13 +92,17 @@ func (s *Service) noteLost(boardName, ref string, file *boardpb.Attachment, err 
 // readAnyCopy reads from the place that the cluster has recorded. If there is none, as after a restore, or if the file has
 // moved meanwhile, it goes on with any other copy in the store.
 func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, from, to uint64, each func([]byte) error) error {
+	// counted advances from, so that the next copy is read from where the previous one failed.
 	counted := func(data []byte) error { from += uint64(len(data)); return each(data) }
-	view, lost := s.node().View(), blob.ErrMissing
+	view := s.node().View()
+	lost := blob.ErrMissing // why the last copy could not be read
 	recorded := view.StoredFile(file.Sha256)
 	if recorded != nil {
-		if lost = s.read(ctx, placeOf(recorded), file, from, to, counted); !isLost(lost) {
-			return lost
+		err := s.read(ctx, placeOf(recorded), file, from, to, counted)
+		if !isLost(err) {
+			return err
 		}
+		lost = err
 	}
 	copies, err := s.findCopies(ctx, file.Sha256)
 	// Report a failed search only if there is no other evidence. If the recorded copy is lost, an error from a prefix that this
@@ -107,9 +111,11 @@ func (s *Service) readAnyCopy(ctx context.Context, file *boardpb.Attachment, fro
 		return err
 	}
 	for _, at := range copies {
-		if lost = s.read(ctx, at, file, from, to, counted); !isLost(lost) {
-			return lost
+		err := s.read(ctx, at, file, from, to, counted)
+		if !isLost(err) {
+			return err
 		}
+		lost = err
 	}
 	// Before calling the file lost, make sure that this is the right store, and that it is mounted.
 	if _, err := s.findMarker(ctx, view); err != nil {
@@ -142,13 +148,17 @@ func (s *Service) read(ctx context.Context, at place, file *boardpb.Attachment, 
 	if err != nil {
 		return err
 	}
-	var start uint64
+	var start uint64 // the offset of part p in the file
 	for _, p := range m.Parts {
 		for end := min(to, start+p.Size); from < end; {
 			before := from
 			err := s.readPart(ctx, at, p, from-start, end-start, func(data []byte) error { from += uint64(len(data)); return each(data) })
+			if err == nil {
+				continue
+			}
 			// A store hangs up on a slow reader. So if the connection broke after some progress, the loop opens the part again.
-			if err != nil && (from == before || !isBrokenRead(err)) {
+			worthReopening := from != before && isBrokenRead(err)
+			if !worthReopening {
 				return err
 			}
 		}

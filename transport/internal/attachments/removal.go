@@ -35,7 +35,7 @@ func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder st
 		return "", nil
 	}
 	leaving, others := nodes[i], slices.Concat(nodes[:i], nodes[i+1:])
-	needed, _ := view.FileUsers()
+	needed, _ := view.FileUsers() // by hash, the files that boards refer to; dropPresent deletes those that are safe
 	ctx, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
 
@@ -82,8 +82,8 @@ func (s *Service) refuseRemoval(name, folder string, atRisk int, listErr error) 
 	return refused
 }
 
-// sharesStoreWith tells whether node n uses the same store as the others. It needs no proof from a node whose store is down,
-// because that is often the reason for its removal.
+// sharesStoreWith tells whether node n uses the same store as the others. A node proves that by writing to its store something
+// that the others then find in theirs. A node whose store is down needs no proof, because that is often the reason for its removal.
 func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState, n *wirepb.NodeState) bool {
 	if errors.Is(s.compare(ctx, uptime, nodes), errNotShared) {
 		return false
@@ -92,7 +92,8 @@ func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nod
 	return proved || n.Id == s.Member.Self.Id || n.Attachments.Problem == "down"
 }
 
-// mayHaveFiles is false for a node that does not answer, or that has found its store to lack the cluster's files.
+// mayHaveFiles is false for a node that does not answer. It is also false for a node that has found its store to lack the
+// cluster's files, unless the node has written a proof to that store.
 func mayHaveFiles(n *wirepb.NodeState) bool {
 	store := n.Attachments
 	if store == nil {

@@ -25,10 +25,12 @@ func AnswerAnyKey(ctx context.Context, b *state.Board, actor *boardpb.Actor, req
 		return refused
 	case request.GetDiff() != nil:
 		return emptyDiff(b, request.GetDiff(), answer)
-	// The other patterns of a view may have keys, so it is asked again without the undeclared pattern. Only a view that would lose
-	// all its subscriptions goes on to the empty board below.
+	// A view reads several patterns, its subscriptions and its pins. The others may have keys, so the view is asked again without
+	// the undeclared pattern. Only a view that would lose all its subscriptions goes on to the empty board below.
 	case request.GetView() != nil:
-		if rest := viewWithout(request, refused.Key); len(rest.GetView().Subscribe) > 0 || len(request.GetView().Subscribe) == 0 {
+		rest := viewWithout(request, refused.Key)
+		losesAll := len(rest.GetView().Subscribe) == 0 && len(request.GetView().Subscribe) > 0
+		if !losesAll {
 			return AnswerAnyKey(ctx, b, actor, rest, answer)
 		}
 	}
@@ -36,7 +38,7 @@ func AnswerAnyKey(ctx context.Context, b *state.Board, actor *boardpb.Actor, req
 	if refused != nil {
 		return refused
 	}
-	withoutIndex := context.WithValue(ctx, heldIndexKey{}, nil) // the index is that of the real board
+	withoutIndex := context.WithValue(ctx, heldIndexKey{}, nil) // a search index in ctx would be that of the real board
 	refused = Answer(withoutIndex, empty, actor, request, answer)
 	if got := answer.GetGet(); got != nil {
 		got.Mode = boardpb.Mode_MODE_UNSPECIFIED // the first write decides it
@@ -77,8 +79,10 @@ func readsOneKey(request *wirepb.ReadRequest) bool {
 // viewWithout takes a pattern out of a view. If it was the last subscription, the pins take its place.
 func viewWithout(request *wirepb.ReadRequest, pattern string) *wirepb.ReadRequest {
 	rest := proto.CloneOf(request)
-	q, same := rest.GetView(), func(other string) bool { return other == pattern }
-	q.Subscribe, q.Pinned = slices.DeleteFunc(q.Subscribe, same), slices.DeleteFunc(q.Pinned, same)
+	q := rest.GetView()
+	same := func(other string) bool { return other == pattern }
+	q.Subscribe = slices.DeleteFunc(q.Subscribe, same)
+	q.Pinned = slices.DeleteFunc(q.Pinned, same)
 	if len(q.Subscribe) == 0 && len(request.GetView().Subscribe) > 0 {
 		q.Subscribe = q.Pinned
 	}

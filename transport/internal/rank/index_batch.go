@@ -13,7 +13,7 @@ type batch struct {
 	tallies []tally  // by the number of a word
 	current []uint32 // the words of the document that has not ended
 	log     []byte   // for each word of each document, its number and its count, encoded by appendPosting
-	ends    []int    // of each document in the log
+	ends    []int    // for each document, the offset in log at which its words end
 
 	postingBytes int
 }
@@ -40,12 +40,14 @@ func (b *batch) endDocument() {
 	id := uint32(len(b.ends))
 	for _, n := range b.current {
 		t := &b.tallies[n]
+		// A posting holds the gap to the word's previous document. It is encoded here only to learn its size.
 		size := len(appendPosting(scratch[:0], id-t.last, t.count))
 		b.log = appendPosting(b.log, n, t.count)
 		b.postingBytes += size
 		*t = tally{last: id, size: t.size + uint32(size)}
 	}
-	b.ends, b.current = append(b.ends, len(b.log)), b.current[:0]
+	b.ends = append(b.ends, len(b.log))
+	b.current = b.current[:0]
 }
 
 // bytes is the memory of the batch, with what writeTo will need.
@@ -63,15 +65,18 @@ func (b *batch) segmentBytes() int {
 // invert returns the postings of all words in one slice, word after word. ends says where the postings of each word end.
 func (b *batch) invert() (postings []byte, ends []uint32) {
 	postings, ends = make([]byte, b.postingBytes), make([]uint32, len(b.tallies))
+	// ends[n] begins at the start of word n's room, and moves on with each posting that is written there.
 	start := uint32(0)
 	for n := range b.tallies {
-		ends[n], b.tallies[n].last = start, 0
+		ends[n] = start
+		b.tallies[n].last = 0
 		start += b.tallies[n].size
 	}
 	at := 0
 	for id, end := range b.ends {
 		for n, count := range postingsIn(b.log[at:end]) {
-			ends[n] = uint32(len(appendPosting(postings[:ends[n]], uint32(id)-b.tallies[n].last, count)))
+			gap := uint32(id) - b.tallies[n].last
+			ends[n] = uint32(len(appendPosting(postings[:ends[n]], gap, count))) // this writes into postings, in place
 			b.tallies[n].last = uint32(id)
 		}
 		at = end

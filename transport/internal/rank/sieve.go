@@ -29,9 +29,9 @@ func sieveHash(word []byte) uint16 {
 func newSieve() *sieve {
 	s := new(sieve)
 	for first, class := range classes {
-		// The classes above upper are the underscore and the bytes beyond ASCII. A word that begins with one always passes,
+		// classes has the class of each byte. A word that begins with an underscore or a byte beyond ASCII always passes,
 		// because it must be split and normalized before it can be judged.
-		if class > upper {
+		if class > upper { // the class is underscore or wide
 			s.texts[first] = 1
 		}
 	}
@@ -46,10 +46,12 @@ func newSieve() *sieve {
 func (s *sieve) add(word []byte) {
 	s.words[sieveHash(word)] = true
 	for second, class := range classes {
-		endsWord := len(word) == 1 && class == 0
+		endsWord := len(word) == 1 && class == 0 // the bytes of class 0 separate words
 		continuesWord := len(word) > 1 && word[1] == byte(second)
 		if endsWord || continuesWord {
-			s.texts[second<<8|int(word[0])], s.texts[second<<8|int(word[0]&^smallBit)] = 1, 1
+			capital := word[0] &^ smallBit
+			s.texts[second<<8|int(word[0])] = 1
+			s.texts[second<<8|int(capital)] = 1
 		}
 	}
 }
@@ -61,7 +63,9 @@ func (s *sieve) sift(w *window, starts uint64) (passed uint64) {
 	}
 	for ; starts != 0; starts &= starts - 1 {
 		i := bits.TrailingZeros64(starts) & (windowBytes - 1)
-		passed |= starts & -starts * uint64(s.texts[binary.LittleEndian.Uint16(w[i:])]) // the lowest bit, if it passes, without a branch
+		lowestBit := starts & -starts
+		passes := uint64(s.texts[binary.LittleEndian.Uint16(w[i:])]) // 0 or 1
+		passed |= lowestBit * passes                                 // a multiplication saves a branch
 	}
 	return passed
 }

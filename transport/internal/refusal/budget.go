@@ -62,7 +62,7 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		a.largest, a.bytes = a.view.LargestBoard(r.Field)
 	}
 	raise := howToRaise(r.Field)
-	isHidden := board.Admit(a.view.Cluster(), a.actor, board.Reach{Board: a.largest}) != nil
+	isHidden := board.Admit(a.view.Cluster(), a.actor, board.Reach{Board: a.largest}) != nil // the caller has no access to it
 	if isHidden || a.bytes < r.Limit/notableShare {
 		hint.Set(r, hint.New("{status} shows an operator which boards use it, and where to make room; "+raise))
 		return
@@ -73,6 +73,7 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 	if a.largest != a.asked {
 		onBoard = a.largest
 	}
+	// In a hint's template, braces name a command. The arguments fill $on and $board.
 	hint.Set(r, hint.New("{status} shows which boards use it; {stats-room $on} shows what takes the room; "+
 		"save what you need of board $board, then "+howToShrink(a.view.Board(a.largest))+"; "+raise, onBoard, a.largest))
 }

@@ -79,6 +79,7 @@ class Records:
     async def load(self, row: Row, member: str) -> Any:
         """Return one member of a record, with the content of its chunks put back in."""
 
+        # `within` names the chunks that enclose the present one, which reveals a cycle.
         async def fetch(chunk: str, within: tuple[str, ...]) -> Any:
             if chunk in within:
                 raise Error.make("bad_request", f"a chunk of {row.name} holds itself", "call delete_thread")
@@ -89,10 +90,12 @@ class Records:
                     message = f"{row.name} has lost its chunk {chunk}"
                     raise Changed.make("not_found", message, "remove the thread with delete_thread")
                 self._fetched[chunk] = value, digest(value)
-            self._remember(self._fetched[chunk][1], chunk, row)
-            return await unfold(self._fetched[chunk][0], (*within, chunk))
+            content, content_digest = self._fetched[chunk]
+            self._remember(content_digest, chunk, row)
+            return await unfold(content, (*within, chunk))
 
         async def unfold(tree: Any, within: tuple[str, ...] = ()) -> Any:
+            """Undo `_fold`, which replaces a large text, dict or list by {"$chunks": the names of its parts}."""
             if b'"$chunks":' not in encode(tree) or isinstance(tree, str):
                 return tree
             if isinstance(tree, list):
@@ -113,20 +116,27 @@ class Records:
 
         After an error it forgets the chunks that it used, so the next try relies on none of them.
         """
-        versions, used, new = dict(versions), dict[str, str](), dict[str, Any]()
+        versions = dict(versions)
+        used: dict[str, str] = {}  # The name of each chunk of this record, by the digest of its content.
+        new: dict[str, Any] = {}  # The content of each chunk that must be uploaded, by its full name.
         batch = secrets.token_hex(10)
 
+        def add_check(row: Row) -> bool:
+            """Make the commit check the version of `row`. Fail if it has no room, or expects another version."""
+            has_room = row.name in versions or len(versions) < COMMIT_NAMES
+            return has_room and versions.setdefault(row.name, row.version) == row.version
+
         def chunk_for(part: Any) -> str:
-            if (key := digest(part)) not in used:
-                known = self._memory.chunks.get((*self._scope, key))
+            if (key := digest(part)) in used:
+                return used[key]
+            if known := self._memory.chunks.get((*self._scope, key)):
                 # A known chunk is reused only if the commit can check the version of a record that refers to it.
-                # The commit must have room for that check, and must not expect another version of the same record.
-                fits = known and (known[1].name in versions or len(versions) < COMMIT_NAMES)
-                if known and fits and versions.setdefault(known[1].name, known[1].version) == known[1].version:
-                    used[key] = known[0]
-                else:
-                    used[key] = f"{batch}.{len(new)}"
-                    new[f"{self._chunks}/{used[key]}"] = part
+                chunk, referrer = known
+                if add_check(referrer):
+                    used[key] = chunk
+                    return chunk
+            used[key] = f"{batch}.{len(new)}"
+            new[f"{self._chunks}/{used[key]}"] = part
             return used[key]
 
         limit = self._memory.value_limit
@@ -137,7 +147,8 @@ class Records:
             if ahead:
                 upload = f"{self.folder}/{batch}.{int(time.time())}"
                 # Store the protecting record with one group. The final commit checks that record, and deletes it.
-                versions[upload], last[upload] = await self.place.commit({upload: {}} | ahead.pop(), {}), None
+                versions[upload] = await self.place.commit({upload: {}} | ahead.pop(), {})
+                last[upload] = None
             for chunks in ahead:
                 await self.place.commit(chunks, {})
             version = await self.place.commit({name: folded} | last, versions)
@@ -157,20 +168,25 @@ class Records:
 
         The empty record of an upload is deleted too if the upload is abandoned, or in any case with `everything`.
         """
-        chunks, rows = await self.place.below(self._chunks, values=False), await self.place.below(self.folder)
+        chunks = await self.place.below(self._chunks, values=False)
+        rows = await self.place.below(self.folder)
         too_old = math.inf if everything else time.time() - UPLOAD_TIME
         doomed = [row for row in rows if not row.value and int(row.name.rpartition(".")[2]) < too_old]
         doomed += await choose([row for row in rows if row.value])
         spared = {row.name for row in rows} - {row.name for row in doomed}
-        while doomed:  # Meanwhile a graph may have added a record that means nothing without a deleted one.
+        while doomed:
             await self._delete(doomed)
-            rows, gone = await self.place.below(self.folder), {digest(row.name.split("/")[2:]) for row in doomed}
+            # Meanwhile a graph may have added a record that depends on a deleted one, and so must go too. Its member
+            # "needs" has the digest of that record's name below records/THREAD/.
+            rows = await self.place.below(self.folder)
+            gone = {digest(row.name.split("/")[2:]) for row in doomed}
             doomed = [row for row in rows if row.name not in spared and row.value.get("needs") in gone]
         # Loading the remaining records fills `_fetched` with the chunks that are still in use.
         self._fetched.clear()
         for row in rows:
             for member in row.value:
                 await self.load(row, member)
+        # The chunks of an upload that is still under way stay. Their names begin with chunks/THREAD/BATCH.
         uploads = tuple(row.name.replace(self.folder, self._chunks).partition(".")[0] for row in rows if not row.value)
         unused = (row for row in chunks if row.name.rpartition("/")[2] not in self._fetched)
         await self._delete([row for row in unused if not row.name.startswith(uploads)])

@@ -26,8 +26,8 @@ class NodeFiles:
     def __init__(self, config: Config) -> None:
         self._configured = {url.geturl() for url in config.urls}
         self._login_id = config.token_cluster  # The ID that the cluster had when the profile's login was saved.
-        self._of_worker: Path | None = None
-        self._learned: Path | None = None
+        self._of_worker: Path | None = None  # The worker's file, if this client may use it.
+        self._learned: Path | None = None  # The file beside the profile to which `save` writes, if it may be used.
 
         of_worker = setting(None, "NODES_FILE")  # `raftboard work` keeps it current for its jobs.
         if of_worker and any(map(self._are_configured, _texts(_read(Path(of_worker)), "inherited_urls"))):
@@ -46,7 +46,8 @@ class NodeFiles:
     def read(self) -> Iterator[tuple[str, list[str]]]:
         """Yield the cluster's ID and the URLs that each file has now."""
         files = [_read(self._of_worker)] if self._of_worker else []
-        if self._learned:  # A later login may have given the profile's name to another cluster.
+        if self._learned:
+            # Compare the IDs, because a later login may have given the profile's name to another cluster.
             if (profile := _read(self._learned.with_name("profile.json"))).get("cluster_id") == self._login_id:
                 files.append(profile)
             if (learned := _read(self._learned)).get("login_cluster_id") == self._login_id:

@@ -1,7 +1,7 @@
-"""Tells the board where a worker runs and what it serves. The coroutines run on the engine.
+"""Tells the board where a worker runs and what it serves. The coroutines run on the client's background thread.
 
-The worker does that when it opens a *loop*, which is a session on the board that holds leases. Each *slot*, which runs
-one job at a time, has a loop of its own. One more loop stands for the whole worker.
+The worker sends these facts when it opens a *loop*, which is a session on the board that holds leases. Each *slot*,
+which runs one job at a time, has a loop of its own. One more loop stands for the whole worker.
 """
 
 import asyncio
@@ -80,18 +80,21 @@ class Presence:
                 )
             self.policy = {}
         request = post("loops", nonce=nonce, label="work", process=process)
+        # If a node is too old to take `process`, the request is sent again without it.
         request = replace(request, plainer=lambda _: post("loops", nonce=nonce, label="work").body)
         return str((await self._session.send(request))["loop"])
 
     async def _renewal_loop(self) -> None:
         """Renew the loop of the whole worker, because that of a slot falls silent during a long job."""
-        renew_at, drained = now() + RENEW_EVERY, False
+        renew_at = now() + RENEW_EVERY
+        reported_draining = False  # A draining worker claims no more items. That is worth an early renewal.
         while True:
-            # This is read before the pause. A worker whose jobs end at once has stopped by then, and sends nothing.
+            # Read this before the pause, so that only a drain which outlasts a whole pause is reported.
             draining = self._draining()
             await asyncio.sleep(DRAIN_POLL)
-            if now() >= renew_at or draining != drained:
-                renew_at, drained = now() + RENEW_EVERY, draining
+            if now() >= renew_at or draining != reported_draining:
+                renew_at = now() + RENEW_EVERY
+                reported_draining = draining
                 with suppress(Error):  # The claims and the renewals of leases report an outage.
                     self._worker_loop = await self.open_loop(self._process["worker_id"])
 
@@ -148,8 +151,10 @@ class Slot:
     number: int
 
     async def take_loop(self) -> tuple[str, str]:
+        """Return the id and the nonce of the slot's spare loop, or else of a new one."""
         spare, nonce = self.presence.spares.pop(self.number, ("", secrets.token_hex(12)))
-        return spare or await self.presence.open_loop(nonce, self.number), nonce
+        loop = spare or await self.presence.open_loop(nonce, self.number)
+        return loop, nonce
 
     def put_back(self, loop: str, nonce: str, *, empty: bool) -> None:
         if empty and self.number not in self.presence.spares:

@@ -23,7 +23,8 @@ def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
 
     Only the main thread can set a handler, which then serves the workers of all threads.
     """
-    _workers[worker := object()] = engine, parting
+    worker = object()
+    _workers[worker] = engine, parting
     if is_main := threading.current_thread() is threading.main_thread():
         _in_main_thread.add(worker)
         if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
@@ -46,7 +47,8 @@ def handle(*_: object) -> None:
     """
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if workers := list(_workers.values()):
-        _ending.append(workers[0][0].clean_up(_end([parting() for _, parting in workers])))
+        first_engine, _ = workers[0]  # An engine is a client's background thread. One of them runs all partings.
+        _ending.append(first_engine.clean_up(_end([parting() for _, parting in workers])))
     else:
         _die()
 

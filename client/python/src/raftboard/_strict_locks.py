@@ -15,9 +15,11 @@ from ._locking import ItemLockClaim, LockClaim
 from ._paths import cleaned
 from ._refusals import checked_grant, who_is_in_the_way
 
-QUIET_WAIT = 1.0
+QUIET_WAIT = 1.0  # A shorter wait is not logged.
 TELL_EVERY = 60.0
-NESTED_WAIT = 60.0  # Two callers that each hold what the other wants would otherwise wait for ever.
+# The default wait inside another lock's block. Without a limit, two callers that each hold what the other wants would
+# wait for ever.
+NESTED_WAIT = 60.0
 
 WAIT_LONGER = "leave wait out to wait until the lock is free, or catch raftboard.NotGranted"
 LOCK_TOGETHER = "take all paths in one call, as in lock([first, second]), instead of nesting the blocks"
@@ -129,7 +131,7 @@ async def holding_strictly(claim: LockClaim, wait: float, run: Runner) -> AsyncI
             raise NotGranted.make("held", message, LOCK_TOGETHER)
     if wait is LEFT_OUT:
         wait = NESTED_WAIT if enclosing else math.inf
-    if not wait >= 0:
+    if not wait >= 0:  # This also refuses NaN.
         raise ValueError("wait must be 0 or more seconds")
     hint = f"{LOCK_TOGETHER}, or pass a longer wait=SECONDS" if enclosing else WAIT_LONGER
 

@@ -26,7 +26,7 @@ class WaitGate:
         self._running: set[object] = set()
         self._held_back: dict[object, Future[None]] = {}
         self._is_shut = self._admits_while_busy = False
-        self._names: set[str] = set()
+        self._names: set[str] = set()  # The names of all waits that this attempt has begun.
         self._under_way: dict[str, bool] = {}  # For each wait, whether it is a sleep.
         self._lock = threading.RLock()  # A signal handler may post.
 
@@ -74,7 +74,7 @@ class WaitGate:
                 self._admit_all()
 
     def admit_while_busy(self) -> None:
-        """Admit calls for as long as others run, because a running step may need one that is held back."""
+        """Admit calls for as long as others run, because a running step may be waiting for a held-back call."""
         with self._lock:
             self._admits_while_busy = True
             self._admit_all()

@@ -42,6 +42,6 @@ class WorkOptions:
             raise ValueError("concurrency must be 1 or more")
         if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
             raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
-        if not (self.drain_timeout or 0) >= 0:
+        if not (self.drain_timeout or 0) >= 0:  # This also refuses NaN.
             raise ValueError("drain_timeout must be 0 or more seconds")
         check_retry_for(self.retry_for, self.max_attempts, self.ride_out, self.retry_after)

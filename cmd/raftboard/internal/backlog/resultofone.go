@@ -26,9 +26,9 @@ func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f r
 }
 
 // printResultOf waits for an item, and prints nothing but its result. since is the revision of the post, or 0 if that is unknown.
-// It tells the item from a later one under the same key.
+// That revision distinguishes the item from a later one under the same key.
 func (a *app) printResultOf(ctx context.Context, key string, since uint64, f resultFlags) error {
-	a.endPost()
+	a.endPost() // any post is over, so the waits of the job that runs this command need not be held up any longer
 	item, err := a.awaitResultOf(ctx, key, since, f.wait)
 	if err != nil {
 		return err
@@ -46,13 +46,14 @@ func (a *app) printResultOf(ctx context.Context, key string, since uint64, f res
 	if hasFiles && f.files == nil {
 		a.console.Warn("%s", a.console.Hint("note: the result has $files; to download: {results $key --download .}", transfer.Text(item.Attachments), key))
 	}
+	const endLine = true
 	switch {
 	case len(item.Result) == 0, isNull && hasFiles: // the job printed nothing
 		return nil
 	case isNull:
-		return a.console.Raw(item.Result, true)
+		return a.console.Raw(item.Result, endLine)
 	}
-	return a.console.Raw([]byte(render.Raw(item.Result).Text()), true)
+	return a.console.Raw([]byte(render.Raw(item.Result).Text()), endLine)
 }
 
 func (a *app) awaitResultOf(ctx context.Context, key string, since uint64, limit time.Duration) (*wirepb.ItemResult, error) {

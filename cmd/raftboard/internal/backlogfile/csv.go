@@ -49,13 +49,14 @@ func (s *scanner) skipTo(line int) {
 
 // next appends the cells of the next record to cells.
 func (s *scanner) next(cells []string) ([]string, error) {
-	line, view := s.line, s.view()
+	line := s.line
+	view := s.view()
 	s.text = view
 	cells, err := s.record(cells)
 	if err != nil {
 		return nil, err
 	}
-	if s.text == "" && !s.seesEnd() {
+	if s.text == "" && !s.seesEnd() { // the record has used up the view, which is as long as a row may be
 		return nil, s.r.rowTooLong(line)
 	}
 	s.skip(len(view) - len(s.text))
@@ -95,8 +96,9 @@ func (s *scanner) cell() (string, error) {
 				return strings.ReplaceAll(body[:end], `""`, `"`), nil
 			}
 		}
-		// The quote is not closed properly. That is an error, except in TSV, which many programs write without any quoting.
-		if s.delimiter != '\t' || s.quoting == QuotingStandard {
+		// The quote is not closed properly. In TSV it may be plain text, because many programs write TSV without any quoting.
+		mayBeText := s.delimiter == '\t' && s.quoting != QuotingStandard
+		if !mayBeText {
 			within := ""
 			if !s.seesEnd() && closingQuote(body) < 0 {
 				within = fmt.Sprintf(" within %d bytes, the most that a row may take", s.r.limits.rowBytes)

@@ -40,7 +40,10 @@ func (w *window) view() string {
 // seesEnd tells whether the view is all that is left.
 func (w *window) seesEnd() bool { return w.end-w.at <= int64(w.r.limits.rowBytes) }
 
-func (w *window) skip(n int) { w.at, w.loaded = w.at+int64(n), w.loaded[min(n, len(w.loaded)):] }
+func (w *window) skip(n int) {
+	w.at += int64(n)
+	w.loaded = w.loaded[min(n, len(w.loaded)):]
+}
 
 // slice reads the text between two offsets. If the disk fails, it pads the text with spaces and records the failure, which this
 // package's function Read returns in the end.
@@ -60,9 +63,13 @@ func (w *window) tail() string { return w.slice(max(w.at, w.end-4096), w.end) }
 
 // trimEnd drops the characters at the end for which drop is true.
 func (w *window) trimEnd(drop func(rune) bool) {
-	for dropped := 1; dropped > 0; w.end -= int64(dropped) {
+	for {
 		tail := w.tail()
-		dropped = len(tail) - len(strings.TrimRightFunc(tail, drop))
+		dropped := len(tail) - len(strings.TrimRightFunc(tail, drop))
+		if dropped == 0 {
+			return
+		}
+		w.end -= int64(dropped)
 	}
 }
 

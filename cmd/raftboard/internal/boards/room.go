@@ -86,7 +86,8 @@ func sizeAndLimit(board *wirepb.DescribeAnswer) string {
 
 // printBudgets prints the cluster's budgets after a table of sizes. It uses standard error, so that standard output has only the table.
 func (a *app) printBudgets(ctx context.Context) {
-	status, err := a.remote.AskStatus(ctx, true)
+	const ofThisNodeOnly = true
+	status, err := a.remote.AskStatus(ctx, ofThisNodeOnly)
 	if err != nil {
 		a.console.Warn("note: the cluster's budgets are not shown: %v", err)
 	}

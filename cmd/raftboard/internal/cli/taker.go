@@ -37,7 +37,8 @@ const farAway = 20 * time.Millisecond
 func (t *Taker) SizeLoop(ctx context.Context, wait time.Duration, lease func() time.Duration) (err error) {
 	t.short = wait == 0 && t.Remote.roundTrip() >= farAway
 	if t.short {
-		lease, t.TTL = concurrent.Start(lease), ShortestLoop
+		lease = concurrent.Start(lease) // the read begins in the background, and lease now waits for its result
+		t.TTL = ShortestLoop
 		err = t.open(ctx, 0)
 	}
 	t.TTL = LoopTTL(lease())
@@ -68,8 +69,8 @@ func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (
 		r, err := t.ask(ctx, wait, request)
 		ownWait := wait > 0 && t.TTL > 0 // it has waited in a loop that the Taker opened
 		loopEnded := r.GetOutcome() == boardpb.Outcome_OUTCOME_CANCELLED || errors.Is(err, client.ErrLoopEnded)
-		// The answer is final, unless the Taker's own loop ended during the wait.
-		if !ownWait || ctx.Err() != nil || !loopEnded {
+		mustWaitAgain := ownWait && ctx.Err() == nil && loopEnded
+		if !mustWaitAgain {
 			if r, err = Settled(r, err); err == nil && ownWait {
 				err = t.prolongLoop(ctx)
 			}
@@ -85,6 +86,7 @@ func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (
 
 func (t *Taker) ask(ctx context.Context, wait time.Duration, request Request) (*boardpb.Result, error) {
 	if t.short && t.TTL > ShortestLoop {
+		// The empty key keeps this command from using the request's idempotency key.
 		prolonged := concurrent.Start(func() error { return t.prolongLoop(client.WithIdempotencyKey(ctx, "")) })
 		defer func() {
 			if err := prolonged(); err != nil && ctx.Err() == nil {

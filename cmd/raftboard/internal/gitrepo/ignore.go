@@ -30,20 +30,22 @@ func Ignored(ctx context.Context, top, dir string, names ...string) (map[string]
 	// and compare it with every tracked file. So the first command marks the names that the rules match, and the second, ls-files,
 	// unmarks those that are tracked.
 	ignored := map[string]bool{}
-	for i, args := range [][]string{{"check-ignore", "-z", "--stdin", "--no-index"}, {"ls-files", "-z"}} {
+	for _, args := range [][]string{{"check-ignore", "-z", "--stdin", "--no-index"}, {"ls-files", "-z"}} {
+		listsIgnored := args[0] == "check-ignore"
 		var stderr strings.Builder
 		cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor=false"}, args...)...) // fsmonitor would run a program that the folder's configuration names
 		cmd.Dir, cmd.Env, cmd.Stderr = dir, env, &stderr
-		cmd.Stdin = strings.NewReader("./" + strings.Join(names, "\x00./")) // a leading colon would be a pathspec's magic
+		// Each name gets "./" in front, because Git gives a leading colon a special meaning.
+		cmd.Stdin = strings.NewReader("./" + strings.Join(names, "\x00./"))
 		out, err := cmd.Output()
-		if cmd.ProcessState.ExitCode() == 1 { // it ignores none
+		if cmd.ProcessState.ExitCode() == 1 { // check-ignore has found that no name is ignored
 			break
 		} else if err != nil {
 			return nil, fmt.Errorf("%w %s", err, strings.TrimSpace(stderr.String()))
 		}
 		for path := range strings.SplitSeq(string(out), "\x00") {
 			name, _, _ := strings.Cut(strings.TrimPrefix(path, "./"), "/")
-			ignored[name] = i == 0
+			ignored[name] = listsIgnored
 		}
 	}
 	return ignored, nil

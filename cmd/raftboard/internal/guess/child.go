@@ -14,32 +14,35 @@ func (l *Line) mendChild() {
 	if l.has("batch") {
 		return
 	}
+	// The flag --replace, or -I, names a placeholder in the command, which the item's input replaces.
 	isReplace := func(o option) bool { return o.name == "replace" }
 	command := itemarg.Command{Argv: l.child}
 	if i := slices.IndexFunc(l.flags, isReplace); i >= 0 {
 		words := l.flags[i].words
-		if words[1] == "--" { // -I lacked its word
+		if words[1] == "--" { // -I had no value, so it took the -- for one
 			words[1] = itemarg.Usual
 		}
 		command.Placeholder = words[1]
 	}
-	m := cmp.Or(command.Refusal(""), command.Doubt())
-	if m == nil {
-		if unread := command.UnreadInput(cli.First(l.args)); unread != nil && l.is("work") { // the command may be complete as it is
+	mistake := cmp.Or(command.Refusal(""), command.Doubt())
+	if mistake == nil {
+		// A command that ignores its input may be meant that way, so it gets a note and no correction.
+		if unread := command.UnreadInput(cli.First(l.args)); unread != nil && l.is("work") {
 			l.note(unread.Cause + "; to pass the input, add -I {} before -- and {} to the command")
 		}
 		return
 	}
 	// The correction would have the command read its input from stdin. But run puts none there, and suggests its own fix.
-	if m.Stdin && l.is("run") {
+	if mistake.Stdin && l.is("run") {
 		return
 	}
-	l.note(m.Cause)
-	if m.IsExample {
+	l.note(mistake.Cause)
+	if mistake.IsExample {
 		l.note(itemarg.FillIn)
 	}
-	l.child, l.flags = m.Fix.Argv, slices.DeleteFunc(l.flags, isReplace)
-	if m.Fix.Placeholder != "" {
-		l.flags = append(l.flags, option{"replace", []string{"-I", m.Fix.Placeholder}})
+	l.child = mistake.Fix.Argv
+	l.flags = slices.DeleteFunc(l.flags, isReplace)
+	if mistake.Fix.Placeholder != "" {
+		l.flags = append(l.flags, option{"replace", []string{"-I", mistake.Fix.Placeholder}})
 	}
 }

@@ -36,10 +36,12 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 	if a.ParallelChecks > 1 {
 		path += "/" + a.id.inRef()
 	}
-	for opts := (client.LockOptions{Duration: a.Lease.Duration()}); ; opts.Wait = client.MaxWait {
+	opts := client.LockOptions{Duration: a.Lease.Duration()}
+	for {
 		if lock, busy, err := a.tryLock(ctx, a.linePath(), []string{path}, opts); !busy {
 			return lock, err
 		}
+		opts.Wait = client.MaxWait // only the first try does not wait
 	}
 }
 
@@ -60,7 +62,8 @@ func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts 
 func (b *Branch) locksWithin(ctx context.Context, dir string, paths ...string) (locks []*boardpb.PathLock, err error) {
 	for q := (&wirepb.LocksQuery{Paths: paths}); ; {
 		page, _, err := b.Board.Locks(ctx, q, client.ReadOptions{})
-		locks, q.After = append(locks, page.GetLocks()...), page.GetNext()
+		locks = append(locks, page.GetLocks()...)
+		q.After = page.GetNext()
 		if q.After == "" {
 			slices.SortFunc(locks, func(x, y *boardpb.PathLock) int { return cmp.Compare(x.Generation, y.Generation) })
 			return slices.DeleteFunc(locks, func(l *boardpb.PathLock) bool { return !isWithin(l.Path, dir) }), err
@@ -99,8 +102,9 @@ func (a *attempt) readPosition(ctx context.Context) (position, error) {
 		return position{tooFarBy: place + 1 - a.ParallelChecks}, nil
 	}
 	for _, lock := range slices.Backward(line[:place]) {
+		// A lock's path ends in its attempt's id, written as in a Git ref. So a ref is made up in order to parse the id.
 		kind, id := parseAttemptRef(a.refs() + checkRefs + strings.TrimPrefix(lock.Path, a.linePath()+"/"))
-		if kind == "" {
+		if kind == "" { // the lock names no attempt
 			continue
 		}
 		item, err := a.readItem(ctx, id.Key)
@@ -120,7 +124,8 @@ func (a *attempt) readPosition(ctx context.Context) (position, error) {
 // followUntilFirst waits until the attempt is first in the line. Meanwhile it checks the work on top of each commit
 // that its predecessor proposes.
 func (a *attempt) followUntilFirst(ctx context.Context) error {
-	for missing := ""; ; {
+	missing := "" // a proposed commit that turned out not to have been pushed
+	for {
 		var p position
 		err := a.retryOnBoard(ctx, func() (err error) {
 			p, err = a.readPosition(ctx)
@@ -140,7 +145,8 @@ func (a *attempt) followUntilFirst(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// The check runs that commit's code, so it must come from somebody who may push, and not just write to the board.
+		// The commit counts only if the remote has the predecessor's ref to it. The check runs that commit's code, so it must
+		// come from somebody who may push, and not just write to the board.
 		if v.refs[p.predecessor.refOf(checkRefs, p.commit)] != p.commit {
 			missing = p.commit
 		} else if err := a.makeCandidate(ctx, p.commit, p.commit); err != nil {
@@ -182,7 +188,8 @@ func (a *attempt) propose(ctx context.Context, commit string) error {
 	ref := a.refs() + a.id.refOf(checkRefs, commit)
 	err := a.push(ctx, commit, ref)
 	if err == nil {
-		a.note.Proposed, a.passingRefs[ref] = commit, true
+		a.note.Proposed = commit
+		a.passingRefs[ref] = true // the ref is deleted once the work has landed
 	}
 	return err
 }

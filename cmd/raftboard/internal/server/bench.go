@@ -144,7 +144,8 @@ func benchView(rows []bench.Row) render.View {
 				cells = append(cells, fmt.Sprintf(f.format, f.value))
 			}
 		} else {
-			cells = append(cells, make([]string, len(t.Columns)-2-len(cells))...)
+			const lastColumns = 2 // ELECTIONS and ERRORS, which are filled below
+			cells = append(cells, make([]string, len(t.Columns)-lastColumns-len(cells))...)
 		}
 		o.Add("elections", r.Elections)
 		errs := render.Object{}
@@ -153,7 +154,8 @@ func benchView(rows []bench.Row) render.View {
 		}
 		o.Add("errors", errs)
 		t.Row(append(cells, fmt.Sprint(r.Elections), cmp.Or(r.Reasons(), "0"))...)
-		v.Lines, v.Names = append(v.Lines, o), append(v.Names, r.Workload)
+		v.Lines = append(v.Lines, o)
+		v.Names = append(v.Names, r.Workload)
 	}
 	return v
 }

@@ -49,7 +49,7 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	// A node that has already joined needs no string, so it may be given an empty one.
+	// A string that was given must be valid. Only a node that has already joined may be given an empty one.
 	if given && (strings.TrimSpace(text) != "" || !transport.Enrolled(cfg.DataDir)) {
 		if _, err := invite.Parse(text, invite.Join); err != nil {
 			return exitcode.Usagef("", "%v", err)
@@ -63,11 +63,17 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	if !f.managed {
 		return nil
 	}
+	return f.setDefaultAddresses()
+}
+
+// setDefaultAddresses chooses each address to listen on that no flag has given.
+func (f *serveFlags) setDefaultAddresses() error {
+	cfg := &f.cfg
 	if !f.given("grpc-addr") {
 		cfg.GRPCAddr = ":8970"
 	}
 	host, port, _ := net.SplitHostPort(cfg.GRPCAddr)
-	first, err := strconv.Atoi(port)
+	grpcPort, err := strconv.Atoi(port)
 	if err != nil {
 		return exitcode.Usagef("--grpc-addr :8970", "--grpc-addr %q is not host:port", cfg.GRPCAddr)
 	}
@@ -76,8 +82,8 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 		flag, host string
 		addr       *string
 	}{{"raft-addr", host, &cfg.RaftAddr}, {"http-addr", host, &cfg.HTTPAddr}, {"admin-addr", "127.0.0.1", &cfg.AdminAddr}} {
-		next := first + i + 1
-		if first == 0 { // any free port
+		next := grpcPort + i + 1
+		if grpcPort == 0 { // any free port
 			next = 0
 		}
 		if !f.given(other.flag) {
@@ -111,10 +117,11 @@ func (f *serveFlags) sayNextStep(*transport.Server) {
 // readJoinString returns the join string from --join or --join-file. --join may hold addresses instead, so a join string is removed from
 // cfg.Join. A node that has joined needs no string, so its join file may be gone.
 func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bool, err error) {
-	cfg, source := &f.cfg, f.joinFile
+	cfg := &f.cfg
+	source := f.joinFile // a file's name, or "-" for standard input
 	joined := transport.Enrolled(cfg.DataDir)
 	isString := len(cfg.Join) > 0 && (cfg.Join[0] == "-" || mayBeJoinString(strings.Join(cfg.Join, ",")))
-	var args []string
+	var args []string // holds the string if it is the value of --join
 	switch {
 	case isString && (source != "" || len(cfg.Join) > 1):
 		return "", false, exitcode.Usagef("--join STRING", "give one join string, and no addresses or --join-file beside it")
@@ -129,10 +136,10 @@ func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bo
 		needsString := cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init
 		return "", joinIsEmpty && needsString, nil
 	}
-	typed := source == "-" && console.StdinTerminal
+	mustBeTyped := source == "-" && console.StdinTerminal
 	_, statErr := os.Stat(source)
 	fileIsGone := source != "-" && errors.Is(statErr, fs.ErrNotExist)
-	notAtHand := args == nil && (typed || fileIsGone)
+	notAtHand := args == nil && (mustBeTyped || fileIsGone)
 	if joined && notAtHand {
 		return "", false, nil
 	}

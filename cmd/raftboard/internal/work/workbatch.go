@@ -107,14 +107,15 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		if item := &results[i]; item.Err == nil {
 			item.Err = w.writeItem(running, &lines, dirs, item.Lease)
 			if item.Err == nil {
-				given, keys = append(given, item), append(keys, item.Lease.Key())
+				given = append(given, item)
+				keys = append(keys, item.Lease.Key())
 			}
 		}
 	}
 	if len(given) == 0 {
 		return
 	}
-	prefix := "[" + keys[0] + "] "
+	prefix := "[" + keys[0] + "] " // labels the lines of the command's output
 	if len(keys) > 1 {
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
@@ -138,8 +139,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		if err := count(item.Lease, answer.Counts); err != nil {
 			w.display.sayLost(fmt.Sprintf("warning: a count of %s was not stored: %v", item.Lease.Key(), err))
 		}
-		// An item that the command has not answered gets the error of the command as a whole.
-		err := failure
+		err := failure // the error of the command as a whole, which stays unless the command has answered this item
 		switch {
 		case answer.Park:
 			err = client.Permanent(answer.Err)
@@ -184,7 +184,8 @@ func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context
 		// Wait for one item after the other to stop needing the command. After the last one, stop the command.
 		var cause error
 		for _, lease := range leases {
-			needed, release := commandContext(lease.Context(), w.aborted, lease, 0)
+			const noTimeLimit = 0 // overdue enforces the limit for the whole batch
+			needed, release := commandContext(lease.Context(), w.aborted, lease, noTimeLimit)
 			select {
 			case <-needed.Done():
 				cause = context.Cause(needed)

@@ -68,10 +68,10 @@ export const age = (time, suffix = " ago") => time && h(Age, { time, suffix });
 export function table(rows, keyOf, columns, ifNone) {
   if (!rows.length) return ifNone && empty(ifNone);
   return html`<table>
-    <thead><tr>${columns.map(([heading, , name]) => html`<th scope="col" class=${name}>${heading}</th>`)}</tr></thead>
+    <thead><tr>${columns.map(([heading, , className]) => html`<th scope="col" class=${className}>${heading}</th>`)}</tr></thead>
     <tbody>${rows.map(
       (row) => html`<tr key=${keyOf(row)}>
-      ${columns.map(([heading, cell, name]) => html`<td class=${name} data-label=${heading}>${cell(row)}</td>`)}
+      ${columns.map(([heading, cell, className]) => html`<td class=${className} data-label=${heading}>${cell(row)}</td>`)}
     </tr>`,
     )}</tbody>
   </table>`;
@@ -120,7 +120,7 @@ function CopyButton({ label, text, look }) {
  */
 export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
 
-/** @param {Mark} mark */
+/** A record's mark says whether the record, or one that it was made from, is invalidated. @param {Mark} mark */
 export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown }) {
   if (invalidated) return badge("invalidated");
   return rests_on_invalidated ? badge("rests_on_invalidated") : rests_on_unknown && badge("sources_unknown");
@@ -142,6 +142,7 @@ export const submitting = (handle) => (event) => {
 function FilterField({ name, label, example, secret }) {
   const applied = useSession().params[name] ?? "";
   const [typed, setTyped] = useState({ applied, text: applied });
+  // When the URL's parameter changes, its new value replaces what the user has typed.
   if (typed.applied !== applied) setTyped({ applied, text: applied });
   /** @param {{target: HTMLInputElement}} event */
   const onInput = ({ target }) => setTyped({ applied, text: target.value });
@@ -181,7 +182,10 @@ export function select(label, values, current, choose) {
   </select></label>`;
 }
 
-/** @param {"after" | "before"} name @param {string | undefined} current @param {string | number | false} [next] @param {Params} keep */
+/**
+ * Links to the first page and the next one. The URL's parameter `name` holds a page's cursor, and both links also set those in `keep`.
+ * @param {"after" | "before"} name @param {string | undefined} current @param {string | number | false} [next] @param {Params} keep
+ */
 export function pager(name, current, next, keep = {}) {
   const [first, further] = name === "after" ? ["First page", "Next page"] : ["Newest", "Older"];
   return (
