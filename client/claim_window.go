@@ -76,7 +76,8 @@ func (w *claimWindow) note(leases []*Lease) {
 
 // enterWindow waits for room, in the order of arrival. The wait counts against a timeout only while calls fail.
 func (c *Client) enterWindow(ctx context.Context, bytes int) error {
-	w, me := &c.claims, &windowWaiter{bytes, make(chan struct{})}
+	w := &c.claims
+	me := &windowWaiter{bytes, make(chan struct{})}
 	w.mu.Lock()
 	w.line = append(w.line, me)
 	w.admitLocked()
@@ -87,9 +88,11 @@ func (c *Client) enterWindow(ctx context.Context, bytes int) error {
 	ctx, cancel := c.withCallTimeout(ctx)
 	defer cancel()
 	for {
+		// Wake up when the call is admitted, and otherwise after each transfer.Step to see whether calls fail.
 		err := c.restUntil(ctx, transfer.Step, me.admitted)
 		w.mu.Lock()
-		admitted, failing := concurrent.Closed(me.admitted), w.failing
+		admitted := concurrent.Closed(me.admitted)
+		failing := w.failing
 		if err != nil && !admitted {
 			w.line = slices.DeleteFunc(w.line, func(other *windowWaiter) bool { return other == me })
 		}

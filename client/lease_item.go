@@ -29,7 +29,9 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 		}
 		version = grant.GetVersion() // the answer had no room for the value
 	}
-	got, _, err := b.History(ctx, grant.GetKey(), 1, version+1, ReadOptions{})
+	// Read the newest version before version+1. That is the input, unless the board has dropped it.
+	const limit = 1
+	got, _, err := b.History(ctx, grant.GetKey(), limit, version+1, ReadOptions{})
 	if err != nil && !errors.Is(err, ErrCompacted) && !errors.Is(err, ErrNotFound) {
 		return nil, err
 	}

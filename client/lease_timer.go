@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// The client checks each lease's deadline with a timer. Most leases end less than wakeCheck after their grant, and a timer for each
-// would be a good part of what an item costs. So new leases share one timer of their Board, and only those that outlive it get their
-// own.
+// The client checks each lease's deadline with a timer. A timer for every lease would be a good part of what an item costs, and most
+// leases end soon after their grant. So new leases share one timer of their Board, which fires after the short time wakeCheck. Only
+// the leases that are still live then get a timer of their own.
 
 // setTimer sets the lease's own timer to call l.expire after d. Called with l.mu held.
 func (l *Lease) setTimer(d time.Duration) {
@@ -50,6 +50,6 @@ func (l *Lease) startClock() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.stage == leaseLive && l.timer == nil {
-		l.setTimer(0)
+		l.setTimer(0) // l.expire checks the lease at once
 	}
 }

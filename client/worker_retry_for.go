@@ -31,6 +31,7 @@ func checkRetryFor(opts WorkOptions) error {
 // openRetryingLoop opens a loop, which is a session on the board, for a worker with RetryFor. If the board refuses the options,
 // it does not try again without them, because the board would then park items in the first outage.
 func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
+	// Only the worker's first slot checks the namespaces, and only once, so that each warning appears once.
 	if opts.Process.GetSlot() == 0 && !w.knowsNamespaces {
 		if err := w.warnOfNamespaceLimits(); err != nil {
 			return nil, err

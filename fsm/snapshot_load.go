@@ -37,7 +37,8 @@ func (g *frameGroup) decode() error {
 		if err := unmarshal(frame, record); err != nil {
 			return err
 		}
-		g.records, from = append(g.records, record), end
+		g.records = append(g.records, record)
+		from = end
 	}
 	return nil
 }
@@ -64,6 +65,7 @@ var errStopped = errors.New("the reader was stopped")
 // nobody while it restores, so other goroutines read and decode the next records while this one loads the earlier ones.
 func loadState(r io.Reader, store values.Store) (*state.State, error) {
 	loader := state.NewLoaderWith(store)
+	// A fixed set of groups circulates. The reader sends the filled ones on groups, and gets them back on empty once they are loaded.
 	groups, empty := make(chan *frameGroup, groupsAhead), make(chan *frameGroup, groupsAhead)
 	for range groupsAhead {
 		empty <- &frameGroup{decoded: make(chan error, 1)}
@@ -107,7 +109,7 @@ func readGroups(r io.Reader, groups chan<- *frameGroup, empty <-chan *frameGroup
 		groups <- g
 	}
 	header, err := readFrames(r, func(body []byte) error {
-		if g == nil {
+		if g == nil { // loadState has closed empty
 			return errStopped
 		}
 		g.bytes = append(g.bytes, body...)

@@ -65,6 +65,7 @@ func (r row) repeats(old row) bool {
 	return sameSetup && sameSize
 }
 
+// position is the index of the row's workload in contests, or -1 if the workload is unknown.
 func (r row) position() int {
 	return slices.IndexFunc(contests(), func(c contest) bool { return c.name() == r.Workload })
 }
@@ -129,7 +130,8 @@ func drawChart(rows []row) ([]byte, error) {
 		}
 		byPeer[r.Peer] = append(byPeer[r.Peer], r)
 		if _, least, most := r.speedup(); r.Rounds > 0 {
-			c.low, c.high = min(c.low, math.Floor(math.Log2(least))), max(c.high, math.Ceil(math.Log2(most)))
+			c.low = min(c.low, math.Floor(math.Log2(least)))
+			c.high = max(c.high, math.Ceil(math.Log2(most)))
 		}
 	}
 	if len(byPeer) == 0 {
@@ -164,7 +166,10 @@ func (c *chart) section(heading string, rows []row) {
 	c.y += lineHeight
 	c.figures(raftboard, "peer")
 	for power := c.low; power <= c.high; power++ {
-		x, class, label := c.x(math.Exp2(power)), "grid", fmt.Sprint(math.Exp2(math.Abs(power)))
+		// Each power of two gets a vertical line, with a label such as 4 or 1/4.
+		x := c.x(math.Exp2(power))
+		class := "grid"
+		label := fmt.Sprint(math.Exp2(math.Abs(power)))
 		if power < 0 {
 			label = "1/" + label
 		} else if power == 0 {

@@ -35,6 +35,7 @@ func startNATS(ctx context.Context, binary, home string, where site, connections
 	if err != nil {
 		return nil, err
 	}
+	// at is the address with the i-th port. Server i has port i for its peers, port 3+i for clients and port 6+i for monitoring.
 	at := func(i int) string {
 		host, _ := where(i % 3)
 		return fmt.Sprintf("%s:%d", host, ports[i])
@@ -46,7 +47,7 @@ func startNATS(ctx context.Context, binary, home string, where site, connections
 	for i := range 3 {
 		name := fmt.Sprintf("nats-%d", i+1)
 		file := filepath.Join(home, name+".conf")
-		_, enter := where(i)
+		_, enter := where(i) // the words that start a program where server i runs
 		n := &natsNode{process: process{name: name, home: home, command: append(enter, binary, "--config", file)}, client: at(3 + i), monitor: at(6 + i)}
 		c.nodes = append(c.nodes, n)
 		config := fmt.Appendf(nil, `server_name: %q

@@ -42,7 +42,8 @@ func explainUncounted(r *boardpb.Result) {
 	var problems []string
 	r.Hint = "post a corrected message if you meant it to count"
 	if len(parts) > 0 {
-		problems, r.Hint = []string{"only " + strings.Join(parts, " and ") + " count"}, "post the rest in another message"
+		problems = []string{"only " + strings.Join(parts, " and ") + " count"}
+		r.Hint = "post the rest in another message"
 	}
 	if r.Got&UncountedRetraction != 0 {
 		problems = append(problems, "!supersede retracts only your own messages (a supervisor's retracts anybody's), and only on the same desk")

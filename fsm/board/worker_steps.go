@@ -16,7 +16,7 @@ import (
 // A step is a saved part of a job. The job stores each step's value under a name while it holds its item, and a later
 // attempt reads the value instead of doing that part again.
 
-// constant: the operation store_steps. Like a heartbeat, it renews the lease, takes no rev and leaves no event.
+// constant: the operation store_steps. Like a heartbeat, it renews the lease, takes no rev (commit number) and leaves no event.
 var storeStepsOp = keyOp(operation[*boardpb.StoreSteps]{level: state.Level5, role: writers, surface: leaseSurface, flags: says | needsLoop,
 	usesLevel6: func(o *boardpb.StoreSteps) bool { return o.GetRepeated() != "" },
 	check:      checkSteps, apply: storeSteps})
@@ -28,6 +28,7 @@ func checkStepName(field, name string) *boardpb.Result {
 	return checkText(field, name, boardpb.MaxStepNameBytes)
 }
 
+// checkSteps checks the form of a store_steps. o.Repeated reports a name that the job has used for two steps, and may come without steps.
 func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 	if o.Repeated != "" {
 		if r := checkStepName("repeated", o.Repeated); r != nil {
@@ -46,8 +47,9 @@ func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 		if named[step.Name] {
 			return bad("steps", "%q stands twice", step.Name)
 		}
-		named[step.Name], size = true, size+len(step.Value)
-		if len(step.Value) > 0 {
+		named[step.Name] = true
+		size += len(step.Value)
+		if len(step.Value) > 0 { // a step without a value tells the board to forget that step
 			if r := checkValue("value", step.Value); r != nil {
 				return r
 			}
@@ -62,7 +64,9 @@ func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 
 func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
-		if !planted.Bug("M67") || x.Lease(o.Key).GetState() != held { // tests can plant this bug: a former holder may store steps
+		// The caller does not hold the lease. Tests can plant a bug that lets such a former holder store steps.
+		allowedByBug := planted.Bug("M67") && x.Lease(o.Key).GetState() == held
+		if !allowedByBug {
 			return r
 		}
 	}
@@ -76,7 +80,7 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 			return r
 		}
 	}
-	l := renew(x, x.Lease(o.Key), nil)
+	l := renew(x, x.Lease(o.Key), nil) // nil extends the lease by its own duration
 	for _, step := range o.Steps {
 		x.PutStep(l, step)
 	}
@@ -135,7 +139,7 @@ func CheckStepsRead(b *state.Board, key string, generation uint64, names []strin
 		return nil
 	}
 	r := &boardpb.Result{Code: boardpb.Code_CODE_STALE_LEASE, Key: key, YourGeneration: generation, Generation: l.GetGeneration(), Holder: l.GetOwner()}
-	if r.Generation <= generation {
+	if r.Generation <= generation { // nobody has claimed the item after the caller
 		r.Code = boardpb.Code_CODE_NO_LEASE
 	}
 	describeEnding(l, r)

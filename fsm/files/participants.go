@@ -15,10 +15,12 @@ const RecentRevs = 100_000
 // Participants lists the board's members, sorted by name. It adds as guests all others who have an open loop (a client's
 // session) or who wrote recently.
 func Participants(b *state.Board) []MemberRow {
-	rows, places := Members(b), map[string]int{}
+	rows := Members(b)
+	places := map[string]int{} // the index in rows of each name
 	for i, row := range rows {
 		places[row.Member.Name] = i
 	}
+	// seen notes that a name was active at a time. It returns the name's row, and adds that row if it is missing.
 	seen := func(name string, wallMs int64) *MemberRow {
 		if _, known := places[name]; !known {
 			places[name] = len(rows)
@@ -35,7 +37,9 @@ func Participants(b *state.Board) []MemberRow {
 		return true
 	})
 	system := board.SystemActor().Principal
-	b.Events(max(b.OldestRev(), b.Rev()-min(b.Rev(), RecentRevs)+1), 0, false, func(e *boardpb.Event) bool {
+	fromRev := max(b.OldestRev(), b.Rev()-min(b.Rev(), RecentRevs)+1)
+	const fromSub, withNotes = 0, false // start at the first event of that rev, and read only changes
+	b.Events(fromRev, fromSub, withNotes, func(e *boardpb.Event) bool {
 		isByAgent := e.Author != "" && e.Author != system
 		if isByAgent && e.Key != "" && e.Kind != boardpb.Kind_KIND_MENTION {
 			seen(e.Author, e.WallMs).LastChange = e

@@ -43,10 +43,11 @@ type Forecast struct {
 // pace measures how fast the items of a pattern end. A parked item counts, because it has left the queue too.
 type pace struct {
 	selection
-	recent, slow sample
-	settled      bool  // older events no longer matter
-	movedMs      int64 // when an item last began or ended
-	longestJobMs int64 // among the last few that ended
+	recent       sample // covers at most recentMs
+	slow         sample // also goes further back if recent has too few endings; the rate comes from this sample
+	settled      bool   // older events no longer matter
+	movedMs      int64  // when an item last began or ended
+	longestJobMs int64  // among the last few that ended
 }
 
 // sample is how many items have ended since fromMs. That is the time of the oldest claim or ending in the sample, so the idle
@@ -173,7 +174,8 @@ func (p *pace) standsStill(counts *boardpb.NamespaceCounts, nowMs int64) bool {
 // longestDelay is the time until the last delayed item can be claimed. It reads at most delaysRead items, so with more of them
 // it is only a lower bound.
 func (s selection) longestDelay(nowT int64) (ms int64) {
-	read, each := 0, s.matching(func(l *boardpb.Lease) { ms = max(ms, l.FreeTMs-nowT) })
+	read := 0
+	each := s.matching(func(l *boardpb.Lease) { ms = max(ms, l.FreeTMs-nowT) })
 	s.b.ItemsWithStatus(delayed, s.prefix, func(key string, l *boardpb.Lease) bool {
 		read++
 		return each(key, l) && read < delaysRead

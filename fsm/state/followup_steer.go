@@ -38,8 +38,8 @@ func (s *State) Steering(board string) *boardpb.Command {
 // Steering is State.Steering for the Txn's board, as it was before the Txn.
 func (x *Txn) Steering() *boardpb.Command { return x.s.Steering(x.b.name) }
 
-// AwaitsCaller tells that only the caller of the command can send its next round, and may still do so. A deadline that
-// is too far ahead has come with a restore, and does not count.
+// AwaitsCaller tells that only the caller of the command can send its next round, and that the caller's deadline has not passed.
+// A deadline more than callerWaitMs ahead does not count, because it was restored from a cluster with another clock.
 func (s *State) AwaitsCaller(board string) bool {
 	until := s.steering(board).GetUntilTMs()
 	return until > 0 && until <= s.T()+callerWaitMs && !s.Passed(until)
@@ -58,10 +58,11 @@ func (s *State) steering(board string) *boardpb.FollowUp {
 
 // PutSteering stores the next round of a command. If next is nil, it ends the command.
 func (x *Txn) PutSteering(next *boardpb.Command) {
-	switch f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); {
+	f := &boardpb.FollowUp{Kind: steeringLeft, Command: next}
+	switch {
 	case next == nil:
 		x.endFollowUp(f)
-	case next.Hooked != nil:
+	case next.Hooked != nil: // hooks must see the round, so the board cannot run it by itself
 		x.AwaitSteering(next)
 	default:
 		x.putFollowUp(f)
@@ -88,18 +89,24 @@ func (x *Txn) PutSteered(v *boardpb.Steered) {
 		steeredTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Steered]) bool {
 			// v may be a copy of another record, stored under that record's id plus a suffix. That other record must not be
 			// dropped.
-			if isOlder := oldest == nil || r.newest().Rev < oldest.Rev; isOlder && !strings.HasPrefix(v.Id, r.newest().Id) {
+			isOriginal := strings.HasPrefix(v.Id, r.newest().Id)
+			isOlder := oldest == nil || r.newest().Rev < oldest.Rev
+			if isOlder && !isOriginal {
 				oldest = r.newest()
 			}
 			return true
 		})
 		x.DropSteered(oldest.GetId())
 	}
-	steeredTable.put(x, v.Id, v, false)
+	const drop = false
+	steeredTable.put(x, v.Id, v, drop)
 }
 
 // DropSteered forgets the counts of a command.
-func (x *Txn) DropSteered(id string) { steeredTable.put(x, id, nil, true) }
+func (x *Txn) DropSteered(id string) {
+	const drop = true
+	steeredTable.put(x, id, nil, drop)
+}
 
 // HashOf is State.BodyHash.
 func (x *Txn) HashOf(c *boardpb.Command) [16]byte { return x.s.BodyHash(c) }

@@ -13,9 +13,8 @@ import (
 // every operation that changes an item unblocks or blocks its dependents in the same commit, or leaves that to a follow-up, which
 // is stored work for later commits.
 
-// IsPrerequisite tells whether need, the record under one of the keys that l needs, is still the item
-// that l was posted with. An item posted later under that key is another one. An edit of the needs
-// counts as a new posting.
+// IsPrerequisite tells whether need is still a prerequisite of l. need is the present record under one of the keys in l.Needs. It counts
+// only if it was posted before l got its needs, by a post or an edit. An item that was posted later under that key is another item.
 func IsPrerequisite(need, l *boardpb.Lease) bool {
 	return lineage.Source{Link: lineage.Needs}.Includes(l, need)
 }
@@ -89,7 +88,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 			unmet++
 		}
 		x.s.budget.Spend(budget.Change)
-		if x.AtLevel(Level4) && leaseTable.staged(x).lookup(key) == nil {
+		if x.AtLevel(Level4) && leaseTable.staged(x).lookup(key) == nil { // this Txn changes the prerequisite for the first time
 			x.relinked++
 		}
 		next := CloneLease(need)
@@ -99,12 +98,12 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 	return unmet
 }
 
-// countsAsUnmet tells whether a dependent must count a prerequisite in its field Unmet. f is the prerequisite's follow-up of the
-// kind unmetLeft, or nil.
+// countsAsUnmet tells whether a dependent must count a prerequisite in its field Unmet. f is the follow-up that is still updating
+// Unmet in the prerequisite's dependents, or nil.
 func countsAsUnmet(need *boardpb.Lease, dependent string, f *boardpb.FollowUp) bool {
 	if hasStaleCount(f, dependent) {
 		// f has yet to tell the dependent of the need's last change, and will correct the count then. Until then the need counts
-		// as it was before.
+		// as it was before that change, which is the opposite of its present state.
 		return isDone(need)
 	}
 	return !isDone(need)
@@ -160,6 +159,7 @@ func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 // NextDependent walks the items that needed l before this Txn. It returns the first key that sorts after the argument "behind",
 // or "".
 func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
+	// The index has the texts "NEED\x00DEPENDENT". One more NUL gives the first text that sorts after the pair with behind.
 	x.b.neededBy.pairs.Ascend(l.Key+"\x00"+behind+"\x00", func(pair string) bool {
 		if rest, found := strings.CutPrefix(pair, l.Key+"\x00"); found {
 			key = rest

@@ -37,8 +37,8 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 type streamedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
-	due     int // bytes that must arrive before the time in the field within is used up
-	within  time.Duration
+	due     int           // how many more bytes must arrive
+	within  time.Duration // how much waiting time is left for those bytes
 }
 
 // streamBody prepares a body of any size for its handler. The function that it returns limits the time
@@ -46,7 +46,8 @@ type streamedBody struct {
 func streamBody(w http.ResponseWriter, r *http.Request) (done func()) {
 	b := &streamedBody{ReadCloser: r.Body, control: http.NewResponseController(w), due: paceBytes, within: paceTime}
 	r.Body = b
-	_ = b.control.SetReadDeadline(time.Time{}) // Read reports a connection that has closed
+	// The zero time lifts the deadline, which from now on runs only during a Read. If the connection has closed, Read reports that.
+	_ = b.control.SetReadDeadline(time.Time{})
 	return func() { _ = b.control.SetReadDeadline(time.Now().Add(b.within)) }
 }
 
@@ -56,7 +57,8 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := b.ReadCloser.Read(p)
-	b.due, b.within = b.due-n, time.Until(deadline)
+	b.due -= n
+	b.within = time.Until(deadline)
 	if b.due <= 0 || err == io.EOF {
 		b.due, b.within = paceBytes, paceTime
 	}

@@ -36,7 +36,7 @@ type jobWait struct {
 	// moment at which it could have done so. The list stops growing once seenOver is set.
 	possible   [][]terms.WaitRow
 	seenOver   bool   // a command has shown that the board ended the wait
-	outdatedAt uint64 // the first log entry after that in which one of the wait's items changed
+	outdatedAt uint64 // the first log entry that changed one of the wait's items after seenOver was set; 0 if none did
 }
 
 // waitCheck is a plain model of the waits on a board. It expects that a pattern gains no match during a wait,
@@ -44,10 +44,10 @@ type jobWait struct {
 type waitCheck struct {
 	items     map[string]terms.WaitRow // an item that has not ended has no status
 	waits     map[waitName]*jobWait
-	waitsFor  map[string][]*jobWait // by the item that they wait for
-	suspended map[string]*jobWait   // by parent
-	grantedAt map[attemptName]uint64
-	met       map[State]int
+	waitsFor  map[string][]*jobWait  // by the item that they wait for
+	suspended map[string]*jobWait    // by parent
+	grantedAt map[attemptName]uint64 // the log entry of each grant
+	met       map[State]int          // how often the run has reached each situation that it should cover
 	found     []Finding
 }
 
@@ -138,11 +138,13 @@ func (c *waitCheck) change(r *history.Applied, item terms.WaitRow) {
 // review notes whether the board could end a wait now, and with which answer.
 func (c *waitCheck) review(w *jobWait, r *history.Applied) {
 	var rows []terms.WaitRow
-	pending := len(w.items) == 0 // it is a sleep
+	// A pending wait can end only by its timeout. A wait without items is a sleep, and so is always pending.
+	pending := len(w.items) == 0
 	for _, key := range w.items {
 		row := cmp.Or(c.items[key], terms.WaitRow{Key: key, Status: terms.Missing})
 		if row.Status == "" {
-			row.Status, pending = terms.TimedOut, true
+			row.Status = terms.TimedOut // an answer at this moment would say that of an unfinished item
+			pending = true
 		}
 		rows = append(rows, row)
 	}
@@ -150,7 +152,8 @@ func (c *waitCheck) review(w *jobWait, r *history.Applied) {
 		w.overSince = nil
 		return
 	}
-	w.overSince, w.possible = cmp.Or(w.overSince, r), append(w.possible, rows)
+	w.overSince = cmp.Or(w.overSince, r)
+	w.possible = append(w.possible, rows)
 }
 
 func (c *waitCheck) begin(r *history.Applied, o *boardpb.WaitFor) *jobWait {

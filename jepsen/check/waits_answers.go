@@ -26,7 +26,7 @@ func (c *waitCheck) judgeAnswers(ops []history.Op) {
 			c.say(invalid("the record of a wait's answer cannot be read: %v", err).of(op.ID))
 			continue
 		}
-		w := c.waits[waitName{op.Key, op.Args.Place}]
+		w := c.waits[waitName{op.Key, op.Args.Place}] // Place is the name of the wait
 		first, repeated := firstRows[w]
 		isGot := func(rows []terms.WaitRow) bool { return slices.Equal(rows, got.Rows) }
 		lacking := slices.ContainsFunc(got.Rows, func(row terms.WaitRow) bool { return row.Status != terms.Done })
@@ -44,6 +44,7 @@ func (c *waitCheck) judgeAnswers(ops []history.Op) {
 		case !repeated:
 			firstRows[w] = got.Rows
 			c.countStatuses(got.Rows)
+		// An item changed between the end of the wait and this attempt's grant, and the board has still kept the answer.
 		case w.outdatedAt != 0 && w.outdatedAt < c.grantedAt[attemptName{op.Key, op.Args.Generation}]:
 			c.met[terms.KeptAnswer]++
 		}

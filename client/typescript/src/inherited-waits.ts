@@ -20,11 +20,15 @@ export function inheritedWaits(session: Session): Waits {
 
 function create(session: Session): Waits {
   const grant = { key: setting("KEY"), lease: setting("LEASE") };
-  const lease = new Lease(session, grant, new AbortController().signal, true, () => 0);
-  const thrown = new Set<unknown>();
+  const neverDraining = new AbortController().signal;
+  const waitsForRoom = true;
+  const threadRenewedAt = () => 0; // No thread of this process renews the lease.
+  const lease = new Lease(session, grant, neverDraining, waitsForRoom, threadRenewedAt);
+  const thrown = new Set<unknown>(); // The errors that waits have thrown.
   // If nothing catches the error of a wait, a suspension exits with success, and a permanent error parks the item.
   const onUncaught = (error: Error) => {
-    if (!thrown.has(error) || process.listenerCount("uncaughtException")) return;
+    const hasHandler = process.listenerCount("uncaughtException") > 0;
+    if (!thrown.has(error) || hasHandler) return;
     if (error instanceof Suspended) process.exit(0);
     if (!(error instanceof Permanent)) return;
     created.end(error);
@@ -57,6 +61,7 @@ async function obstacle(): Promise<string | undefined> {
   if (setting("BATCH_ITEM")) return "one item cannot leave its batch: run the worker without --batch";
   if (setting("STEP")) return `it is inside the step ${setting("STEP")}, which would run twice: wait before or after that step`;
   if (await hasFiles(setting("OUT"))) return "the files in RAFTBOARD_OUT would be lost: write them after the last wait";
+  // If the job runs in a Git work tree, this is the path of the worker's program, which can list the changes in that tree.
   const worker = setting("TREE_CHECK");
   if (!worker) return undefined;
   const [changed] = (await promisify(execFile)(worker, ["tree-changes"], { maxBuffer: Infinity })).stdout.split("\n");

@@ -71,7 +71,8 @@ export class Members {
     source.ownOrigin = ownUrl.origin;
     if (listed.applied < this.#applied) return;
     this.#applied = listed.applied;
-    this.#announced = usableOrigins(this.access, listed.urls, !isLoopback(source.url));
+    const fromAfar = !isLoopback(source.url);
+    this.#announced = usableOrigins(this.access, listed.urls, fromAfar);
     for (const endpoint of [...this.endpoints]) {
       const hasLeft = endpoint.isLearned && !this.#announced.includes(endpoint.url.origin);
       if (hasLeft && endpoint !== source) this.endpoints.splice(this.endpoints.indexOf(endpoint), 1);
@@ -79,11 +80,15 @@ export class Members {
     this.#files.save(listed.cluster_id, this.#announced);
   }
 
-  /** All URLs, with the announced spares. If an entry has a `clusterId`, its server must show that ID before it gets the token. */
+  /**
+   * All URLs, with the announced spares. If an entry has a `clusterId`, its server must show that ID before it gets the token.
+   * An entry has a `tunnel` if the node is reached through a proxy.
+   */
   known(): { url: string; clusterId?: string; tunnel?: object }[] {
     const inUse = this.endpoints.map(({ url, clusterId }) => ({ url: url.href.replace(/\/+$/, ""), clusterId }));
     const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
     const nodes = [...inUse, ...spares.map((url) => ({ url, clusterId: this.#clusterId }))];
+    // An endpoint's way tells whether its last connection went through a proxy.
     const ways = this.endpoints.map(({ dialer }) => dialer?.lastWay);
     return nodes.map((node, i) => {
       const way = ways[i] ?? ways.find(Boolean); // A node that was never called is most likely reached as the others are.
@@ -118,17 +123,21 @@ export class Members {
     const spares = new Map(this.#announced.map((origin) => [origin, this.#clusterId]));
     for (const { clusterId, urls } of this.#files.read()) {
       if (this.#clusterId && clusterId !== this.#clusterId) continue;
-      for (const origin of usableOrigins(this.access, urls, false)) spares.set(origin, clusterId);
+      const fromAfar = false; // The files are on this machine.
+      for (const origin of usableOrigins(this.access, urls, fromAfar)) spares.set(origin, clusterId);
     }
     const inUse = this.endpoints.flatMap((endpoint) => [endpoint.url.origin, endpoint.ownOrigin]);
     return [...spares].filter(([origin]) => !inUse.includes(origin));
   }
 
-  /** Without this, a client that makes no call while all nodes are replaced would lose the cluster. It keeps no process alive. */
+  /**
+   * Runs the watch. Without it, a client that makes no call while all nodes are replaced would lose the cluster.
+   * The watch keeps no process alive.
+   */
   async #watchForChanges(signal: AbortSignal): Promise<void> {
     await idle(WATCH_AFTER_MS);
     const failed = new Set<Endpoint>();
-    let rounds = 0;
+    let rounds = 0; // How many times in a row all endpoints have failed.
     while (!signal.aborted && this.owner.deref()) {
       const endpoint = this.endpoints.find((one) => !failed.has(one));
       if (!endpoint) {
@@ -145,7 +154,7 @@ export class Members {
     }
   }
 
-  /** Waits for a change, and tells whether this node will also know of the next one. */
+  /** Waits at one node for a change of the members. Returns true if that node is still a member, so that it will know of the next one. */
   async #waitAt(endpoint: Endpoint, signal: AbortSignal): Promise<boolean> {
     const known = endpoint.membersVersion;
     const { status, body } = await endpoint.send({

@@ -11,7 +11,9 @@ export class NodeFiles {
   /** The cluster's ID in the saved login. The present ID may differ, because a recovery gives a cluster a new ID and keeps its logins. */
   readonly #loginId: string | undefined;
   readonly #configured: string[];
+  /** The path of the file that `raftboard work` keeps, if that file counts. */
   readonly #ofWorker: string | undefined;
+  /** The path of learned-urls.json, if the saved login counts. */
   readonly #learned: string | undefined;
 
   constructor(
@@ -20,6 +22,7 @@ export class NodeFiles {
   ) {
     this.#configured = access.urls.map((url) => url.href);
     const ofWorker = setting("NODES_FILE"); // `raftboard work` keeps it current for its jobs.
+    // Each text in inherited_urls is a list of URLs, separated by commas.
     const areConfigured = (urls: string) => urls.split(",").every(this.#isConfigured);
     if (ofWorker && texts(read(ofWorker).inherited_urls).some(areConfigured)) this.#ofWorker = ofWorker;
 
@@ -66,7 +69,7 @@ function replace(draft: string, file: string, pausesMs = [10, 40, 150]): void {
     renameSync(draft, file);
   } catch (error) {
     if ((error as Answer).code !== "EPERM" || !pausesMs.length) throw error;
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pausesMs[0]);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pausesMs[0]); // This is a synchronous sleep.
     replace(draft, file, pausesMs.slice(1));
   }
 }

@@ -6,7 +6,10 @@ const RESERVED = ["all", "swarm", "system", "anonymous", "operator"];
 
 export const systemUser = () => nameFor(ownAccount(), process.getuid?.() ?? -1);
 
-/** The uid is -1 on Windows, where a hash keeps the users apart. */
+/**
+ * Makes a valid name from a system account. If that gives no name or a reserved one, the name is made from the uid. On Windows the uid
+ * is -1, so there a hash of the account keeps the users apart.
+ */
 export function nameFor(account: string, uid: number): string {
   const name = /[a-z].{0,47}/.exec(account.toLowerCase().replace(/[^\w-]/g, "-"))?.[0];
   if (name && !RESERVED.includes(name)) return name;

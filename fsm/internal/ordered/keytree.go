@@ -11,7 +11,7 @@ type Tree[V any] struct {
 	age  uint64 // how often the tree was copied; only the nodes of this age may be changed in place
 }
 
-// treeNode is a leaf or has children. It is never empty.
+// treeNode is either a leaf, which has only items, or an inner node, which has only children. It is never empty.
 type treeNode[V any] struct {
 	age      uint64
 	items    []keyed[V]
@@ -86,7 +86,7 @@ func (t *Tree[V]) Add(key string, value V) {
 	}
 	n := t.own(&t.root)
 	for n.children != nil {
-		i := len(n.children) - 1
+		i := len(n.children) - 1 // try the last child first, because keys mostly rise
 		if key < n.children[i].key {
 			i = n.childFor(key)
 		}
@@ -168,6 +168,7 @@ func (t *Tree[V]) merge(n *treeNode[V], i int) {
 		both.items = slices.Concat(lower.items, upper.value.items)
 	} else {
 		both.children = slices.Concat(lower.children, upper.value.children)
+		// The first child of upper is no longer a first child, so it needs a valid bound.
 		both.children[len(lower.children)].key = upper.key
 	}
 	n.children[i].value = both
@@ -210,7 +211,7 @@ func (n *treeNode[V]) ascend(from string, each func(string, V) bool) bool {
 			if !child.value.ascend(from, each) {
 				return false
 			}
-			from = ""
+			from = "" // the later children are visited whole
 		}
 		return true
 	}

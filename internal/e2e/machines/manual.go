@@ -25,11 +25,13 @@ func Blocks(t T, page, heading string) []string {
 	check(t, err)
 	var blocks []string
 	var section, indent string
-	var fenced, wanted bool // the line is inside a code block; that block is one to return
+	var fenced bool // the line is inside a code block
+	var wanted bool // the line is inside a block to return
 	for line := range strings.Lines(string(text)) {
 		switch trimmed := strings.TrimSpace(line); {
 		case strings.HasPrefix(trimmed, "```"):
-			fenced, wanted = !fenced, section == heading && trimmed == "```sh"
+			fenced = !fenced
+			wanted = section == heading && trimmed == "```sh"
 			if wanted {
 				indent, _, _ = strings.Cut(line, "`")
 				blocks = append(blocks, "")

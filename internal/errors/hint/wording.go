@@ -9,6 +9,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// A Wording is a hint as data, which each client can put in its own words. Its template has $names for the arguments, and actions in
+// braces, as in "to raise it: {queue-budget $pattern $budget}". For a shell, an action becomes a command line.
+
 // Each pattern is a constant: argument matches a $name in a template, and mention matches either that or an {action}.
 var (
 	argument = lazyregexp.New(`\$[a-z][a-z_]*`)
@@ -69,7 +72,9 @@ func BehindCommand(text string, sent *boardpb.Wording) *boardpb.Wording {
 		if sent != nil || !named || a.Command == "" {
 			continue
 		}
-		w, given := &boardpb.Wording{Template: "{" + name}, strings.Fields(rest)
+		// Build the template "{NAME $a $b}". The names $a and $b are made up, and their values are the words that follow the command.
+		w := &boardpb.Wording{Template: "{" + name}
+		given := strings.Fields(rest)
 		for i, form := range strings.Fields(a.Args) {
 			if strings.Contains(form, "$") && i < len(given) {
 				w.Template += fmt.Sprintf(" $%c", 'a'+i)
@@ -120,7 +125,9 @@ func (s Syntax) render(w *boardpb.Wording, wordAction func(name string, words []
 		}
 		return wordAction(fields[0], words)
 	}
-	template, text, done := w.GetTemplate(), "", 0
+	template := w.GetTemplate()
+	text := ""
+	done := 0 // text covers template[:done]
 	for _, at := range mention.FindAllStringIndex(template, -1) {
 		text += s.Reword(template[done:at[0]]) + expand(template[at[0]:at[1]])
 		done = at[1]

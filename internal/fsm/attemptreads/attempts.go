@@ -21,15 +21,18 @@ type Attempt struct {
 
 // AttemptsOf lists the attempts at an item, the newest first.
 func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
+	// ItemCounts takes a pattern. As a pattern, the item's key matches only that item.
 	var item *boardpb.ItemCounts
-	if p, why := state.ParsePattern(l.GetKey()); why == "" {
-		b.ItemCounts(p, func(v *boardpb.ItemCounts) { item = v })
+	if pattern, why := state.ParsePattern(l.GetKey()); why == "" {
+		b.ItemCounts(pattern, func(v *boardpb.ItemCounts) { item = v })
 	}
 	for _, p := range attempts.Listed(l) {
 		a := Attempt{Grant: p, Log: b.AttemptLog(l.Key, p.Generation)}
 		if a.Log == nil {
+			a.Log = attempts.Derived(b, l, p)
 			// The log with the empty key is a marker, which holds the time of the newest log that the board has dropped.
-			a.Log, a.LogGone = attempts.Derived(b, l, p), cmp.Or(p.EndedWallMs, l.AcquiredWallMs) <= b.AttemptLog("", 0).GetWallMs()
+			droppedWallMs := b.AttemptLog("", 0).GetWallMs()
+			a.LogGone = cmp.Or(p.EndedWallMs, l.AcquiredWallMs) <= droppedWallMs
 		}
 		for _, counted := range item.GetAttempts() {
 			if counted.Generation == p.Generation {
@@ -66,9 +69,11 @@ func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) s
 				name, n = omittedCounts, 1
 			}
 			was := s[name]
-			sum := was[0] + n
-			// This is Neumaier's compensated summation: the second term is what the addition has lost by rounding.
-			s[name] = [2]float64{sum, was[1] + (max(was[0], n) - sum + min(was[0], n))}
+			oldSum, oldError := was[0], was[1]
+			sum := oldSum + n
+			// This is Neumaier's compensated summation: lost is what the addition has lost by rounding.
+			lost := max(oldSum, n) - sum + min(oldSum, n)
+			s[name] = [2]float64{sum, oldError + lost}
 		}
 	}
 	return s

@@ -10,11 +10,13 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
-// This file picks the item for a worker's claim. That is usually the first ready one. But an item that has failed may
-// wait for a healthier worker or slot, and a worker that keeps failing only gets probes: single items, with growing
-// pauses between them, that test whether it works again. A slot runs one job of a worker at a time, and claims through a loop, its
-// session. A streak records the failures of a slot or a worker since its last success. During a ride-out, failing workers hold back last
-// attempts in the hope that an outage ends.
+// This file picks the item for a worker's claim. That is usually the first ready one. But an item that has failed may wait for a
+// healthier worker or slot, and a worker that keeps failing backs off: it gets only probes. The file uses these words:
+//   - A slot runs one job of a worker at a time. It claims through a loop, which is its session on the board.
+//   - A streak records the failures of a slot or a worker since its last success. Only a worker's streak has a History.
+//   - A probe is a single item that tests whether a worker or slot works again. The pauses between probes grow.
+//   - A ride-out is a time in which failing workers hold back the last attempts of items, in the hope that an outage ends.
+//   - To spare an item is to leave it alone, so that a failing worker or slot does not use up its attempts.
 
 const (
 	// askAgainMs is the pause of a worker that passes over ready items. It polls instead of joining the waiting claims,
@@ -24,7 +26,7 @@ const (
 	// item may be of another kind.
 	arrivalPauseMs = 2000
 
-	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
+	// A failed item waits up to retryWaitMs for a better worker. Its last attempt waits longer, because the other workers may be
 	// busy with long jobs while a broken machine is always free.
 	retryWaitMs       = 30_000
 	lastAttemptWaitMs = 3_600_000
@@ -103,7 +105,9 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	}
 	// The worker's streak holds back only a slot that has failed too, or a worker's only slot. A slot whose last job has succeeded goes
 	// on: among many slots, five bad items in a row are common.
-	if (slot != nil || slotsOf(loop) == 0) && c.backsOff(loop, worker, claim.First) {
+	slotHasFailed := slot != nil
+	isOnlySlot := slotsOf(loop) == 0
+	if (slotHasFailed || isOnlySlot) && c.backsOff(loop, worker, claim.First) {
 		c.probes = append(c.probes, worker)
 	}
 	if c.backsOff(loop, slot, claim.First) {
@@ -137,8 +141,8 @@ func (c *chooser) skips(key string) bool {
 	if why == "" {
 		return false
 	}
-	// The answer gives one reason for all skipped items. "Left to other slots" wins, and only a worker that has
-	// set a ride-out is told of one.
+	// The answer gives one reason for all skipped items, and FieldLeftToOtherSlots wins over the other reasons. The answer names a
+	// ride-out only if the worker has set one itself.
 	isDefaultRideOut := why == boardpb.FieldRidingOut && !setsRideOut(c.loop)
 	if c.Why != boardpb.FieldLeftToOtherSlots && !isDefaultRideOut {
 		c.Why = why
@@ -166,20 +170,24 @@ func (c *chooser) chooseFirst(skips func(key string) bool) {
 }
 
 // keepsPausing tells whether the latest jobs of an item, at least two, have all asked their workers to pause. The item
-// itself may be the cause, as a request above the provider's limit is, so other items go first. That lasts ten times as
-// long as those pauses have gone on.
+// itself may be the cause, as a request above the provider's limit is, so other items go first. They do so for ten times
+// the span from the oldest of those jobs to the newest.
 func (c *chooser) keepsPausing(l *boardpb.Lease) bool {
 	n := 0
 	for n < len(l.Previous) && c.x.AttemptLog(l.Key, l.Previous[n].Generation).GetPausedWorker() {
 		n++
 	}
-	return n > 1 && !c.isFromAnotherClock(l) && c.x.T()-l.Previous[0].EndedTMs < 10*(l.Previous[0].EndedTMs-l.Previous[n-1].EndedTMs)
+	if n < 2 || c.isFromAnotherClock(l) {
+		return false
+	}
+	newestTMs, oldestTMs := l.Previous[0].EndedTMs, l.Previous[n-1].EndedTMs
+	return c.x.T()-newestTMs < 10*(newestTMs-oldestTMs)
 }
 
 // chooseProbe picks the item for a worker or slot that backs off, unless that must still pause. It takes the item that
 // has most attempts left and is least like the failed ones, and among equals the last in the queue.
 func (c *chooser) chooseProbe() {
-	s := c.probes[len(c.probes)-1]
+	s := c.probes[len(c.probes)-1] // the slot's streak if the slot backs off, and otherwise the worker's
 	// An item that has arrived since the last failure is worth an early try, unless the worker backs off by itself
 	// or fails while others succeed.
 	arrived := func(l *boardpb.Lease) bool {
@@ -216,6 +224,7 @@ func (c *chooser) chooseProbe() {
 	if best != nil && arrived(best) {
 		longestMs = arrivalPauseMs
 	}
+	// Each streak gives its reason. The first one that must still pause leaves the claim without an item.
 	for _, s := range c.probes {
 		if isOfSlot := s.History == nil; isOfSlot {
 			c.Why = boardpb.FieldLeftToOtherSlots
@@ -329,10 +338,12 @@ func (c *Crew) leavesToWorker(worker *boardpb.Loop, l *boardpb.Lease, last bool)
 	if len(failed) == 0 {
 		return Wait{}
 	}
-	me, until := member{loop: worker, unfit: failsEverywhere(c.Board, worker)}, failed[0].RetryTMs+retryWaitMs
+	me := member{loop: worker, unfit: failsEverywhere(c.Board, worker)}
+	until := failed[0].RetryTMs + retryWaitMs
 	if last && isTried(l) {
 		until = failed[0].RetryTMs + lastAttemptWaitMs
-		if me.unfit { // in a long queue all items have waited that long
+		// In a long queue, every item has waited past that time. So an unfit worker also counts from its own last failure.
+		if me.unfit {
 			until = max(until, c.Board.FailureStreak(worker).GetTMs()+lastAttemptWaitMs)
 		}
 	}

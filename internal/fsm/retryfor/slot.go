@@ -16,11 +16,13 @@ import (
 // further item. Under a rule with fair turns, failures count for each group of keys, so that the bad items of one team do
 // not slow down the others.
 
-// A strike is the failure of an untried item. A failed retry is no strike, or the bad items at the end of a run would
+// A strike is the failure of an untried item. A failed retry is no strike. If it were, the bad items at the end of a run would
 // hold each other up, and nobody could say when the run ends.
 const (
-	strikesForGroup = 5  // so many in a row in one group slow the slot down for that group
-	strikesForAll   = 12 // so many in a row in any groups slow it down for all, or an outage would cost calls for each group
+	// This many strikes in a row in one group slow the slot down for that group.
+	strikesForGroup = 5
+	// This many strikes in a row, in whichever groups, slow it down for all. Otherwise an outage would cost failed jobs in each group.
+	strikesForAll = 12
 
 	longestSlotPauseMs = 2 * 60_000
 	rememberedGroups   = 64
@@ -71,8 +73,8 @@ func (s Slot) strikesIn(group string) uint32 {
 	return 0
 }
 
-// HoldsBack tells whether an item has to wait for the slot's pauses. Once the slot has been slow for as long as
-// an item is retried, only untried items do, so that the others come to an end.
+// HoldsBack tells whether an item has to wait for the slot's pauses. A worker retries a failed item for the time Ms(s.worker). Once the
+// slot has been slow for that long, only untried items wait, so that the retried items come to an end.
 func (s Slot) HoldsBack(key string) bool {
 	if !s.isSlowFor(key) {
 		return false
@@ -103,22 +105,23 @@ func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 		s.Streak = &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
 	}
 	streak := s.Streak
-	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once. Probes counts the
-	// failures of a slow slot, each of which doubles its pause.
-	switch sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev; {
+	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once.
+	sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev
+	switch {
 	case sameBatch:
 		return
 	case s.HoldsBack(l.Key):
-		streak.Probes++
-	case leaseinfo.UsedAttempts(l) == 1:
+		streak.Probes++ // Probes counts the failures of a slow slot, each of which doubles its pause
+	case leaseinfo.UsedAttempts(l) == 1: // this was the item's first attempt
 		s.addStrike(l.Key)
 	default:
 		return
 	}
 	streak.Failures++
-	streak.Loop, streak.Rev = strings.Clone(l.Loop), x.Rev()
+	streak.Loop = strings.Clone(l.Loop)
+	streak.Rev = x.Rev()
 	streak.Keys = lastOf(append(streak.Keys, strings.Clone(l.Key)), rememberedKeys)
-	// A failure in another group must not prolong the pause.
+	// The pause counts from TMs. If the slot is slow only for other groups, TMs stays, so that this failure does not prolong their pause.
 	if s.isSlowFor(l.Key) || len(s.SlowGroups()) == 0 {
 		streak.TMs = x.T()
 	}
@@ -132,7 +135,8 @@ func (s Slot) addStrike(key string) {
 	s.Streak.Groups = lastOf(append(s.Streak.Groups, struck), rememberedGroups)
 	s.Streak.Strikes++
 	if s.isSlowFor(key) { // new trouble begins with short pauses
-		s.Streak.Probes, s.Streak.BackOffTMs = 0, s.board.T()
+		s.Streak.Probes = 0
+		s.Streak.BackOffTMs = s.board.T()
 	}
 }
 
@@ -142,7 +146,8 @@ func (s Slot) forgetGroup(group string) {
 
 // NoteSuccess brings the slot of a loop back to full speed for the group of a key.
 func NoteSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
-	s, group := SlotOf(x, loop, loop.Process.GetSlot()), x.FairGroup(key)
+	s := SlotOf(x, loop, loop.Process.GetSlot())
+	group := x.FairGroup(key)
 	if s.Streak.GetStrikes() == 0 && s.strikesIn(group) == 0 {
 		return
 	}
@@ -150,7 +155,7 @@ func NoteSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
 	s.Streak.Strikes = 0
 	s.forgetGroup(group)
 	if len(s.Streak.Groups) == 0 {
-		s.Streak.Failures = 0 // which removes the record
+		s.Streak.Failures = 0 // PutFailureStreak removes a streak without failures
 	}
 	x.PutFailureStreak(s.Streak)
 }

@@ -60,7 +60,8 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	}
 	got, read, err := jsonform.GetRef(q.ctx, q.board, in.Key, q.pastOptions(in.readingPast))
 	if err != nil {
-		if failed := q.caller.FailedRead(); errors.Is(err, client.ErrNotFound) { // report the revision, so that the caller can wait from it
+		// The answer for a missing key still shows the revision of the read, so that the caller can wait from it.
+		if failed := q.caller.FailedRead(); errors.Is(err, client.ErrNotFound) {
 			q.shown = stamp{failed.GetIncarnation(), failed.GetRev()}
 		}
 		return nil, err
@@ -87,7 +88,8 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 		q.send(mediaJSON, got.GetEntry().GetValue())
 		return nil, errAnswered
 	}
-	answer := jsonform.Get(got, read.TMs, true)
+	const withValue = true
+	answer := jsonform.Get(got, read.TMs, withValue)
 	answer.AddSet("outcome", outcome)
 	return answer, nil
 }
@@ -104,7 +106,8 @@ func getHistory(q *request, in *historyInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsonform.History(read.Rev, got, 0), nil
+	const sinceRev = 0 // list all versions of the page
+	return jsonform.History(read.Rev, got, sinceRev), nil
 }
 
 type listKeysInput struct {
@@ -148,7 +151,9 @@ func (in *listKeysInput) resume(q *request) error {
 	if in.Stale { // this node may be behind the one that served the first page
 		in.AtLeast = max(in.AtLeast, cursor.number)
 	}
-	in.After, in.AtRev, in.polling = cursor.after, cursor.number, polling{}
+	in.After = cursor.after
+	in.AtRev = cursor.number
+	in.polling = polling{} // a later page shows a fixed revision, so it waits for no change
 	return q.bind(cursor.incarnation)
 }
 
@@ -187,13 +192,14 @@ type keyPage struct {
 // revision: one of the key itself, and one of the keys below it. Usually only one of the two lies in a
 // namespace, so ErrUndeclaredNamespace from just one read is not a failure.
 func (in *listKeysInput) read(q *request, patterns []string) (keyPage, error) {
-	opts, limit := q.pastOptions(in.readingPast), min(cmp.Or(in.Limit, defaultPageSize), maxPageSize)
+	opts := q.pastOptions(in.readingPast)
+	limit := min(cmp.Or(in.Limit, defaultPageSize), maxPageSize)
 	first, firstErr := readKeys(q, patterns[0], in.After, limit, in.Values, opts)
 	failed := firstErr != nil && !errors.Is(firstErr, client.ErrUndeclaredNamespace)
 	if len(patterns) == 1 || first.next != "" || failed {
 		return first, firstErr
 	}
-	if len(first.rows) == int(limit) {
+	if len(first.rows) == int(limit) { // the key itself has filled the page, so the next page begins with the keys below it
 		first.next = in.Prefix
 		return first, nil
 	}
@@ -216,7 +222,8 @@ func readKeys(q *request, pattern, after string, limit uint32, values bool, opts
 	got, read, err := q.board.Dump(q.ctx, pattern, limit, after, opts)
 	marks := jsonform.MarksByRef(got.GetMarks())
 	rows := jsonform.Each(got.GetEntries(), func(e *boardpb.Entry) jsonform.Object {
-		row := jsonform.Entry(e, true)
+		const withValue = true
+		row := jsonform.Entry(e, withValue)
 		jsonform.AddMark(&row, jsonform.MarkOf(marks, e))
 		return row
 	})

@@ -40,7 +40,8 @@ func getSteps(q *request, in *struct {
 	Key string `path:"key" doc:"The item."`
 	stepSelection
 }) (jsonform.Object, error) {
-	return in.read(q, in.Key, 0)
+	const anyGeneration = 0
+	return in.read(q, in.Key, anyGeneration)
 }
 
 func getClaimSteps(q *request, in *struct {

@@ -34,7 +34,8 @@ type Ending struct {
 }
 
 func (e Ending) step() *boardpb.WorkStep {
-	h, step := e.Handle, &boardpb.WorkStep{Loop: e.Handle.Loop}
+	h := e.Handle
+	step := &boardpb.WorkStep{Loop: h.Loop}
 	switch {
 	case e.Complete != nil:
 		e.Complete.Key, e.Complete.Generation = h.Key, h.Generation
@@ -55,6 +56,7 @@ func (e Ending) step() *boardpb.WorkStep {
 func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
 	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
 	step := &boardpb.WorkStep_ClaimNext{ClaimNext: op}
+	// A claim with Joins gets no item if that would put a retried item into a batch with others. The first claim has nothing to join.
 	steps := slices.Repeat([]*boardpb.WorkStep{{Loop: loop, Op: step, Joins: r.RetriesAlone}}, count)
 	steps[0] = &boardpb.WorkStep{Loop: loop, Op: step}
 	return steps
@@ -120,7 +122,7 @@ func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count 
 	}
 	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.steps("", count)[1:])
 	if err != nil {
-		if who.Key == "" {
+		if who.Key == "" { // without an idempotency key, the caller cannot ask for the first grant again
 			cleanUpAfter(ctx, func(ctx context.Context) { ls.giveBackAll(ctx, who, []Handle{first[0].Handle}) })
 		}
 		return Batch{}, err
@@ -240,7 +242,8 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 			return Batch{}, err
 		}
 	}
-	got, claims := Batch{Results: slices.Clone(results[:len(endings)])}, slices.Clone(results[len(endings):])
+	got := Batch{Results: slices.Clone(results[:len(endings)])}
+	claims := slices.Clone(results[len(endings):])
 	grants := make([][]Grant, len(claims))
 	err := sideBySide(len(results), func(i int) (err error) {
 		if i < len(endings) {
@@ -253,12 +256,12 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 			}
 			return err
 		}
-		// The remaining results answer the claims, so turn i into an index of claims.
-		i -= len(endings)
-		if claims[i].Outcome == boardpb.Outcome_OUTCOME_OK {
+		n := i - len(endings) // the remaining results answer the claims
+		if claims[n].Outcome == boardpb.Outcome_OUTCOME_OK {
+			// Each goroutine works on its own copy of c.
 			one := *c
-			if grants[i], err = one.accept(ctx, claims[i]); leaseLost(err) { // a retry, and the lease has ended since the first try
-				claims[i], err = refusalOf(err), nil
+			if grants[n], err = one.accept(ctx, claims[n]); leaseLost(err) { // a retry, and the lease has ended since the first try
+				claims[n], err = refusalOf(err), nil
 			}
 		}
 		return err
@@ -275,10 +278,13 @@ func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*bo
 
 // giveBackAll releases grants that nobody was told of. If that fails, the leases run out.
 func (ls *Loops) giveBackAll(ctx context.Context, who Caller, granted []Handle) {
-	granted = slices.DeleteFunc(granted, func(h Handle) bool { return ls.decideOnce(h, false) })
+	// Propose to give each lease back. Leave out the leases that another claim has already decided to keep.
+	const keep = false
+	granted = slices.DeleteFunc(granted, func(h Handle) bool { return ls.decideOnce(h, keep) })
 	who.Key = ""
 	_ = sideBySide(len(granted), func(i int) error {
-		_, err := ls.Release(inprocess.Patient(ctx), who, granted[i], true)
+		const refund = true // the attempt does not count
+		_, err := ls.Release(inprocess.Patient(ctx), who, granted[i], refund)
 		return err
 	})
 }

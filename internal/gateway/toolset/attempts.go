@@ -54,7 +54,8 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 	if shown == nil {
 		return ok("%s\nThe board does not list generation %d.", out, in.Generation)
 	}
-	text, notes := logText(log), attempttext.Caveats(shown)
+	text := logText(log)
+	notes := attempttext.Caveats(shown)
 	if end := endWithin(text, logBytes); len(end) < len(text) {
 		out.add("The end of the log of generation %d, without the %d bytes before it:\n%s", log.Generation, len(text)-len(end), modeltext.Fence(end))
 	} else if text != "" {
@@ -127,14 +128,16 @@ func (a *Agent) runningAttempts(ctx context.Context, b *client.Board, in claimsI
 			patterns = append(patterns, item.Key)
 		}
 	}
+	// If the caller asked by pattern, one read of that pattern replaces the reads of the single keys.
 	if len(patterns) > 0 && len(in.Keys) == 0 {
 		patterns = []string{in.Pattern}
 	}
-	pages, running := make([]*wirepb.LeasesAnswer, len(patterns)), map[string]*wirepb.AttemptRow{}
+	pages := make([]*wirepb.LeasesAnswer, len(patterns))
 	err := concurrent.Each(len(patterns), a.atOnce(), func(i int) (err error) {
 		pages[i], _, err = b.Leases(inprocess.Patient(ctx), &wirepb.LeasesQuery{Pattern: patterns[i], After: in.After, Limit: pageRows}, client.ReadOptions{})
 		return err
 	})
+	running := map[string]*wirepb.AttemptRow{}
 	for _, page := range pages {
 		for _, row := range page.GetLeases() {
 			running[row.Lease.Key] = row.Running
@@ -159,7 +162,7 @@ func reportProgress(ctx context.Context, a *Agent, h lease.Handle, in finishInpu
 		return ok("extended %s, but this cluster is too old to show progress. The lease %s.", h.Key, a.lasts(ctx, h, renewed))
 	case err != nil:
 		return nil, err
-	case len(res.Results) > 0:
+	case len(res.Results) > 0: // the board lists only the reports that it has refused
 		return nil, &client.Error{Result: res.Results[0]}
 	}
 	return ok("noted your progress on %s. The lease %s.", h.Key, a.lasts(ctx, h, renewed))

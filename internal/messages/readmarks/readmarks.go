@@ -13,8 +13,8 @@ import (
 // pageRows is the most that one read of an inbox returns.
 const pageRows = 200
 
-// Mark marks those of the shown rows that are among the unread messages of inbox, and returns what
-// the board has stored. The rows are in order.
+// Mark records that the caller has read the shown rows, as far as they are unread messages of inbox. It returns what the board has
+// stored. The rows must be in the order of their message numbers.
 //
 // The read position never moves past a message that was not shown. The rows after such a message
 // are marked one by one, which needs feature level 4. Below that level they stay unread.
@@ -37,15 +37,19 @@ func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 // find works out what to mark. The read position moves over the shown messages up to the first unread one that was not shown. The
 // shown messages after that are listed singly.
 func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
-	marks, skipped, paged := &boardpb.MarkRead{}, false, false
-	for inbox.Limit = pageRows; len(shown) > 0; {
+	marks := &boardpb.MarkRead{}
+	skipped := false // the pages so far have an unread message that was not shown
+	isFirstPage := true
+	inbox.Limit = pageRows
+	for len(shown) > 0 { // shown never changes, so only the break below ends the paging
 		page, _, err := b.Inbox(ctx, inbox)
 		if err != nil {
 			return nil, err
 		}
-		// The marks apply to the attempts that the first page lists. Later pages have no further attempts that matter.
-		if !paged {
-			marks.Job, marks.Held, paged = page.Job, page.Held, true
+		// An inbox can include the messages to the caller's job and held items. The marks apply to those that the first page names.
+		if isFirstPage {
+			marks.Job, marks.Held = page.Job, page.Held
+			isFirstPage = false
 		}
 		var number uint64
 		for _, row := range page.Rows {
@@ -62,6 +66,7 @@ func find(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown
 		if page.More == 0 || number >= shown[len(shown)-1].Message.Sequence {
 			break
 		}
+		// Go on after this page, or jump ahead to the first shown message if that comes later.
 		inbox.After = new(max(number, shown[0].Message.Sequence-1))
 		inbox.AfterHeld = inbox.After
 	}

@@ -17,7 +17,8 @@ const (
 	SwarmWait    = "swarm_wait"
 )
 
-// MemoryTools defines SharedMemory and SwarmWait. See All for longestWait.
+// MemoryTools defines SharedMemory and SwarmWait, in that order. longestWait is the longest wait that the host allows. With 0,
+// only the board limits a wait.
 func MemoryTools(longestWait time.Duration) []Def {
 	const file, text = boardpb.Surface_SURFACE_FILE, `{"type":"string"}`
 	timeout := `"timeout":` + timeoutSchema(longestWait)
@@ -37,6 +38,7 @@ func MemoryTools(longestWait time.Duration) []Def {
 	}
 }
 
+// commands lists the commands of SharedMemory: the names of the file tools without mem_, in the order of fileTools.
 func commands() (names []string) {
 	for _, d := range fileTools(0) {
 		names = append(names, strings.TrimPrefix(d.Name, "mem_"))
@@ -66,7 +68,7 @@ func translateCommand(input []byte) (string, []byte, error) {
 	}
 	meant := fileTools(0)[i]
 	own := parseSchema(meant.Schema).Properties
-	// One schema serves all commands, so a model may fill in the arguments of the others.
+	// One schema serves all commands, so a model may send blank values for the arguments of other commands. Drop those.
 	maps.DeleteFunc(fields, func(field string, value json.RawMessage) bool {
 		ofAnotherCommand := own[strings.ToLower(field)] == nil
 		return field == "command" || string(value) == "null" || ofAnotherCommand && Blank(value)
@@ -80,7 +82,8 @@ func translateWait(input []byte) (string, []byte, error) {
 		Path, ID string
 		Timeout  *float64
 	}
-	if err := Decode(MemoryTools(0)[1].Schema, input, &in); err != nil {
+	swarmWait := MemoryTools(0)[1]
+	if err := Decode(swarmWait.Schema, input, &in); err != nil {
 		return "", nil, err
 	}
 	fields := map[string]any{"path": in.Path, "timeout": in.Timeout, "watch": []string{in.ID}}

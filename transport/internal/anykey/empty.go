@@ -17,16 +17,20 @@ func EmptyBoard(b *state.Board, ns *boardpb.Namespace) (*state.Board, *boardpb.R
 		return nil, refused
 	}
 	s := state.New()
-	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Level, c.TMs, c.WallMs = b.Cluster().Level, b.T(), b.Wall() })
+	s.SetCluster(func(c *boardpb.ClusterRecord) {
+		c.Level = b.Cluster().Level
+		c.TMs, c.WallMs = b.T(), b.Wall()
+	})
 	s.CreateBoard(b.Name(), b.Incarnation(), settings, schema)
 	return s.Publish(nil).Board(b.Name()), nil
 }
 
-// NeverMatched takes the patterns of a watch that match no declared namespace, and returns those that deserve a warning. Either
-// no first write would declare a namespace for the pattern, or the pattern is a bare name such as "jobs" while the board's keys
-// lie below that name, such as "jobs/a".
+// NeverMatched takes the patterns of a watch that match no declared namespace, and returns those that deserve a warning. The other
+// patterns may match later, because the first write to a key can declare its namespace.
 func NeverMatched(schema *state.Schema, undeclared []string) (never []string) {
 	for _, pattern := range undeclared {
+		// PatternFor is "" if a first write could declare no namespace. The second call catches a bare name such as "jobs" on a board
+		// whose keys lie below that name, as "jobs/a" does.
 		if PatternFor(schema, pattern) == "" || PatternFor(schema, pattern+"/**") == "" {
 			never = append(never, pattern)
 		}

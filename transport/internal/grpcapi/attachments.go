@@ -27,8 +27,9 @@ type AttachmentsFace struct {
 // transferStream ends a transfer whose caller has stalled, because a node runs only a limited number of transfers at once.
 type transferStream struct {
 	grpc.ServerStream
-	stalled        context.CancelFunc
-	buffer, unread []byte
+	stalled context.CancelFunc // makes serve end the call
+	buffer  []byte             // reused for the data of each message
+	unread  []byte             // the part of the last message's data that Read has not returned yet
 }
 
 // inTime sends or receives one message, and ends the transfer if that takes longer than transferStall.
@@ -61,13 +62,15 @@ func sendOn[M any](t *transferStream) func(*M) error {
 func (f *AttachmentsFace) serve(stream grpc.ServerStream, failure func(*boardpb.Result) any, work func(*transferStream, *boardpb.Actor) *boardpb.Result) error {
 	stalled, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	t, done := &transferStream{ServerStream: stream, stalled: cancel}, make(chan error, 1)
+	t := &transferStream{ServerStream: stream, stalled: cancel}
+	done := make(chan error, 1)
 	go func() {
 		actor, refused := f.Board.Auth.ResolveActor(stream.Context())
 		if refused == nil {
-			refused = f.Board.Paces.TakeFor(actor, nil)
+			refused = f.Board.Paces.TakeFor(actor, nil) // the caller's rate limit
 		}
 		if refused == nil {
+			// Survives turns a panic of the work into a refusal.
 			refused = f.Board.Service.Survives(func() *boardpb.Result { return work(t, actor) })
 		}
 		if refused != nil {

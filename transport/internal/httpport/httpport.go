@@ -135,6 +135,7 @@ func (p *Port) IsOwnHost(host string) bool {
 
 func (p *Port) ProxyHosts() []string { return p.Proxies }
 
+// Authenticate finds out who sends a request. If the same caller sent the connection's last request, it reuses that result.
 func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn, *boardpb.Actor, *boardpb.Result) {
 	from := r.Context().Value(httpConnKey{}).(*httpConn)
 	tokens, names := r.Header["Authorization"], r.Header["Raftboard-As"]
@@ -148,7 +149,8 @@ func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn
 		md: metadata.MD{auth.TokenHeader: tokens, auth.AsHeader: names, auth.UserHeader: {defaultName}}}
 	ctx := conn.incoming(r.Context())
 	if !p.Auth.Off {
-		// AtTheDoor counts a request with an unknown credential against the limit on such calls, and Known ends that.
+		// The node limits how many calls with an unknown credential it takes at once. AtTheDoor counts this request against that
+		// limit, and auth.Known takes it out of the count.
 		ctx, err := p.Auth.AtTheDoor(ctx, nil)
 		if err != nil {
 			return nil, nil, refusal.ResultFromError(err)
@@ -164,7 +166,7 @@ func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn
 	return conn, actor, nil
 }
 
-// sameCaller tells whether a request has this connection's credential, and that it still holds.
+// sameCaller tells whether a request has this connection's credential, and whether that credential is still valid.
 // Behind a proxy, several callers share a connection, so tokens are compared in constant time.
 func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) bool {
 	sameSecret := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }

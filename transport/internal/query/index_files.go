@@ -11,7 +11,8 @@ import (
 
 const indexFileNames = "search-*.tmp"
 
-// IndexFilesIn returns a Host.Create for a directory, and removes the files that a killed process has left there.
+// IndexFilesIn returns a function that creates a temporary file for the search index in dir, as Host.Create must. It first removes
+// the files that a killed process has left there.
 func IndexFilesIn(dir string) func() (rank.File, error) {
 	left, _ := fs.Glob(os.DirFS(dir), indexFileNames) // only a bad pattern is an error
 	for _, name := range left {
@@ -38,7 +39,7 @@ func (f removedAtClose) Close() error { return errors.Join(f.File.Close(), os.Re
 // A countedFile is an index file that updates the node's count of such files and of their bytes.
 type countedFile struct {
 	rank.File
-	of   *Indexes
+	of   *Indexes // the indexes of the node, which keep those counts
 	size int64
 }
 

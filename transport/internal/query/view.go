@@ -24,7 +24,8 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 	if q.About != "" {
 		// Without subscriptions, a view about some words covers all keys that the caller may read, as a search would.
 		if len(q.Subscribe) == 0 {
-			request.Subscribe, request.Everything = readablePatterns(b, actor), true
+			request.Subscribe = readablePatterns(b, actor)
+			request.Everything = true
 		}
 		about = newScan(ctx, q.About)
 		request.Ranker, request.Passage = about.rankEntries, about.passage
@@ -75,14 +76,16 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 // hideOnlyJob makes a view hide only what this job wrote. A view normally hides all that was written under the caller's name, and
 // the other jobs of the same worker share that name.
 func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
-	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
-	request.Viewer = ""
+	hiddenAnyway := request.Hides
+	author := b.Author(job.name)
+	e := new(boardpb.Entry) // reused for the header of each entry
+	request.Viewer = ""     // this turns off the hiding by name
 	request.Hides = func(cur *state.Current) bool {
 		if cur.Author != author {
-			return others(cur)
+			return hiddenAnyway(cur)
 		}
 		cur.PeekHeader(e)
-		return job.wrote(e) || others(cur)
+		return job.wrote(e) || hiddenAnyway(cur)
 	}
 }
 
@@ -95,7 +98,8 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 			viewed = append(viewed, &records{b: b, pattern: pattern, keysOnly: true})
 		}
 	}
-	all, e := &records{b: b}, new(boardpb.Entry)
+	all := &records{b: b}
+	e := new(boardpb.Entry) // reused for the header of each entry
 	return func(cur *state.Current) bool {
 		if !cur.HasCites() {
 			return false
@@ -106,25 +110,29 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 		}
 		cause, _ := state.ParseRef(e.Cites[0])
 		i := slices.IndexFunc(viewed, func(in *records) bool { return in.hasKey(cause.Key) })
-		// The view is of an earlier rev, and the cause lies outside it. Do not read the cause's key: its history may not reach
+		coversCause := i >= 0
+		// A view of an earlier rev may not cover the cause. Then do not read the cause's key: its history may not reach
 		// back that far, which would make the whole view fail.
-		if i < 0 && b.Past() {
+		if !coversCause && b.Past() {
 			return all.isInvalidated(record{entry: e})
 		}
-		if i >= 0 && viewed[i].isCopy(e) { // the view shows the cause itself
+		if coversCause && viewed[i].isCopy(e) { // the view shows the cause itself
 			return true
 		}
 		return all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
 	}
 }
 
-// rankEntries is the view.Ranker of a scan.
+// rankEntries is the view.Ranker of a scan, which is one search for some words. It returns the entries that match best, no more than
+// most of them, and the number of all matches.
 func (s *scan) rankEntries(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
+	// fetch needs a walk that takes a start key. This one ignores the key, and always begins at the first entry.
 	walk := func(_ string, each func(record) bool) {
 		entries(func(e *boardpb.Entry) bool { return each(record{entry: e}) })
 	}
 	walk("", func(r record) bool {
-		defer s.End(false)
+		const rankLast = false
+		defer s.End(rankLast) // each entry is one document of the ranking
 		return s.read(r)
 	})
 	hits := s.Best(most)

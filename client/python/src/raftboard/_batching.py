@@ -1,4 +1,7 @@
-"""Getting, renewing and ending several leases with one request each time. These coroutines run on the engine."""
+"""Getting, renewing and ending several leases with one request each time.
+
+These coroutines run on the engine, which is the client's own event loop. A `Hold` is one lease that the client holds.
+"""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -151,7 +154,8 @@ class SharedRenewals:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._due: set[str] = set()
+        self._due: set[str] = set()  # The handles of the leases that the next request renews.
+        # The task that will send that request. Its result has the board's answer for each handle.
         self._round: asyncio.Task[dict[str, Object]] | None = None
 
     async def send(self, heartbeat: Request) -> Object:
@@ -175,7 +179,10 @@ class SharedRenewals:
 
     async def _renew(self, like: Request) -> dict[str, Object]:
         await asyncio.sleep(RENEWALS_MEET_IN)
-        due, self._due, self._round = self._due, set(), None
+        due = self._due
+        # From here on, a heartbeat begins the next round.
+        self._due = set()
+        self._round = None
         answer = await self._session.send(replace(like, path="claims/heartbeat", body=encode({"leases": list(due)})))
         return {row["lease"]: row for row in answer["results"]}
 
@@ -212,12 +219,14 @@ class BatchClaim(Claim):
         """At a node without batches, claim further items one by one until the batch is full."""
         while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
             if self.body.get("retries_alone") and self.holds[-1].grant["attempt"] > 1:
-                return
+                return  # The last item is a retry, which must run alone.
             await self._add(post(self.route, **self.body, loop=self._granted_to))
 
     async def finish(self, endings: Sequence[Ending], request: Request) -> None:
         """Send a finish_request. The leases that it does not end stay as they are."""
-        self._endings, self._unanswered = endings, None  # An earlier request would not match these endings.
+        self._endings = endings
+        # An earlier request that got no answer must not be repeated, because it would not match these endings.
+        self._unanswered = None
         await self._send_shielded(request)
 
     async def _add(self, request: Request) -> None:

@@ -111,10 +111,10 @@ class LogCalls(Client):
                 continue
             await self._run(asyncio.sleep(FOLLOW_EVERY))
             stdout, stderr = page.json["next_stdout"], page.json["next_stderr"]
-            begun = page.generation
-            page = await self._next_page(key, generation=begun, from_stdout=stdout, from_stderr=stderr)
+            followed = page.generation  # 0 while the item has had no attempt.
+            page = await self._next_page(key, generation=followed, from_stdout=stdout, from_stderr=stderr)
             # The item had no attempt at the last read, and has several now. So go back to the oldest.
-            if not begun and len(page.attempts) > 1:
+            if not followed and len(page.attempts) > 1:
                 page = await self._next_page(key, generation=page.attempts[-1].generation)
 
     async def sums(self, pattern: str) -> dict[str, float]:

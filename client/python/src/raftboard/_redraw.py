@@ -14,7 +14,8 @@ class Rows:
     """
 
     def __init__(self) -> None:
-        self._rows, self._row = [""], 0
+        self._rows = [""]
+        self._row = 0  # The index of the cursor's row.
         self._lines = 0  # The lines that have ended since the cursor last moved up.
         self._back = False  # The cursor has gone back, so the next text replaces its row.
 
@@ -22,7 +23,9 @@ class Rows:
         return any(self._rows)
 
     def flush(self) -> str:
-        text, self._rows, self._row = "\n".join(self._rows), [""], 0
+        text = "\n".join(self._rows)
+        self._rows = [""]
+        self._row = 0
         return text
 
     def write(self, text: str) -> str:
@@ -36,7 +39,8 @@ class Rows:
             self._rows[self._row] += text
         # Only visible text replaces the row. So a bar that is erased with spaces keeps its last state.
         elif visible:
-            self._rows[self._row], self._back = "\r" + text, False
+            self._rows[self._row] = "\r" + text
+            self._back = False
         return self.flush() if len(self._rows[self._row]) > MAX_ROW_LENGTH else ""
 
     def _obey(self, code: str) -> str:
@@ -51,22 +55,26 @@ class Rows:
             return ""
         if code[-1] in "AFH":  # The cursor moves up. Empty rows stand for those that are final already.
             self._rows[:0] = [""] * min(distance - self._row, MAX_ROWS - len(self._rows))
-            self._row, self._lines = max(self._row - distance, 0), 0
+            self._row = max(self._row - distance, 0)
+            self._lines = 0
         elif code[-1] in "BE":  # The cursor moves down.
             self._row = min(self._row + distance, len(self._rows) - 1)
-        # The listed codes move the cursor back within its row. Any other code, such as a color, is kept as text.
-        elif code[-1] not in "\rGDu8":
-            return self._print(code, False)
+        elif code[-1] in "\rGDu8":  # The cursor moves back within its row.
+            pass
+        else:  # Any other code, such as a color, is kept as text.
+            return self._print(code, visible=False)
         self._back = True
         return ""
 
     def _newline(self) -> str:
-        self._lines, self._back = self._lines + 1, self._row < len(self._rows) - 1
+        self._lines += 1
+        self._back = self._row < len(self._rows) - 1  # There is a row below, which the next text replaces.
         if self._back:
             self._row += 1
             return ""
         # Far more lines have ended since the cursor last moved up than the drawing has rows, so the drawing is over.
         if self._lines > 2 * self._row:
             return self.flush() + "\n"
+        # Scroll by one row, which makes the top row final.
         self._rows.append("")
         return self._rows.pop(0) + "\n"

@@ -45,13 +45,16 @@ func newFolderSource(path string) (*folderSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	here, _ := realPath(".") // a directory that was removed is within no other
+	here, _ := realPath(".") // this gives "" if the working directory was removed, and "" is within no directory
 	top, inRepository := workpath.TopAbove(root)
-	s, name := &folderSource{root: root}, ""
+	s := &folderSource{root: root}
+	// Walk up from the folder. Each directory adds its segment to the front of name, which gives the next candidate.
+	name := ""
 	for dir := root; name == "" || dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		// The usual name is the path from the nearest directory that contains the working directory and, in a repository, its top.
-		// It has at least one segment.
-		if !isWithin(here, dir) || inRepository && !isWithin(top, dir) {
+		// The usual name is the folder's path relative to an anchor, with at least one segment. The anchor is the nearest directory
+		// that contains the working directory and, in a repository, also the repository's top.
+		isBelowAnchor := !isWithin(here, dir) || inRepository && !isWithin(top, dir)
+		if isBelowAnchor {
 			s.usual = len(s.names)
 		}
 		name = filepath.Join(filepath.Base(dir), name)
@@ -65,7 +68,8 @@ func isWithin(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rest)
 }
 
-// note records an entry of the board under each name with which its source begins.
+// note records an entry of the board under each name with which its source begins. inFolder says that the folder still
+// has the entry's text.
 func (s *folderSource) note(e *boardpb.Entry, ref string, inFolder bool) {
 	for _, name := range s.names {
 		place, under := strings.CutPrefix(e.Source, name.text+"/")

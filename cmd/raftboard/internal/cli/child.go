@@ -20,8 +20,8 @@ import (
 // This file starts the child processes of commands such as work, run and lock, and gives them the environment with
 // which their own raftboard calls reach the same board under the same name.
 
-// impliedNameVariable marks a child's RAFTBOARD_AS as a name that the user did not choose, by holding the same value. Such a name comes
-// from the credential, and only tells the child who it is. The child does not send it to the nodes, because they would refuse it if the
+// impliedNameVariable has the same value as a child's RAFTBOARD_AS if that name comes from the credential, and not from the user.
+// Such a name only tells the child who it is. The child does not send the name to the nodes, because they would refuse it if the
 // child used another credential.
 const impliedNameVariable = "RAFTBOARD_AS_IMPLIED"
 
@@ -62,9 +62,9 @@ func (rem *Remote) QuickConnectionEnv(ctx context.Context) []string {
 
 func (g *Globals) identityEnv() []string {
 	as := cmp.Or(g.As, g.impliedName)
-	if as == "" && !g.HasCredential() { // HTTP does not know the system's user
-		// Connecting has already shown that WhoAmI does not fail.
-		as, _ = g.WhoAmI()
+	// Without a name or a credential, the caller acts as the system's user. A child that uses HTTP must be told that name.
+	if as == "" && !g.HasCredential() {
+		as, _ = g.WhoAmI() // connecting has already shown that this does not fail
 	}
 	return append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as, impliedNameVariable+"="+g.impliedName,
 		profile.Variable+"="+profile.None, g.pinEnv())
@@ -86,7 +86,8 @@ func (g *Globals) profileURLs() string {
 // StartGuard starts the guard: the process that cleans up if this one is killed. It also calls ShareNodes, so that the guard and all
 // children know the nodes' current addresses.
 func (rem *Remote) StartGuard(ctx context.Context) (guard *job.Guard, stop func(), err error) {
-	con, stopSharing := rem.console, rem.ShareNodes(ctx)
+	con := rem.console
+	stopSharing := rem.ShareNodes(ctx)
 	if con.g.HasStrayURL() {
 		con.Warn("warning: RAFTBOARD_URL has no TLS, so it is not for the cluster of the profile %s, and the command does not get it", con.g.login.profile.Name)
 	}

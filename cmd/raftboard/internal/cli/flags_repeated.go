@@ -32,12 +32,17 @@ func (con *Console) WarnOfDroppedValues(cmd *cobra.Command, line []string) {
 	if end := len(line) - cmd.Flags().NArg(); end >= 0 && slices.Equal(line[end:], cmd.Flags().Args()) {
 		line = line[:end] // the flags among these arguments belong to another program
 	}
+	// The flags keep only their last values, so parse the line again to see all of them.
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.SetOutput(io.Discard)
 	again.AddFlagSet(cmd.Flags())
 	values := map[string][]string{}
 	_ = again.ParseAll(line, func(f *pflag.Flag, value string) error { // cobra has accepted this line already
-		if f.Value.Type() == "string" && con.g.flags.Lookup(f.Name) != f && !slices.Contains(values[f.Name], value) {
+		if f.Value.Type() != "string" {
+			return nil
+		}
+		isGlobal := con.g.flags.Lookup(f.Name) == f
+		if !isGlobal && !slices.Contains(values[f.Name], value) {
 			values[f.Name] = append(values[f.Name], value)
 			if len(values[f.Name]) == 2 {
 				con.Warn("warning: --%s takes one value, so only the last one counts", f.Name)

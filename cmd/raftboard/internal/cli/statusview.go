@@ -17,7 +17,8 @@ const otherViewsTimeout = 6 * time.Second
 // bestStatus asks the other endpoints and members after one node knew no leader. That node may be
 // fresh or cut off while the cluster works. The view with the newest leader wins.
 func (rem *Remote) bestStatus(ctx context.Context, first *wirepb.StatusResponse) *wirepb.StatusResponse {
-	addrs, asked := slices.Clone(rem.g.Endpoints), ""
+	addrs := slices.Clone(rem.g.Endpoints)
+	asked := "" // the address of the node that gave the first view
 	for _, n := range first.GetNodes() {
 		addrs = append(addrs, n.GetGrpcAddr())
 		if n.GetId() == first.GetNodeId() {
@@ -38,10 +39,11 @@ func (rem *Remote) bestStatus(ctx context.Context, first *wirepb.StatusResponse)
 
 	best := first
 	for _, view := range views {
-		switch {
-		case view.GetClusterId() == "":
-		case best.GetClusterId() == "",
-			view.GetClusterId() == best.GetClusterId() && view.GetLeader().GetTerm() > best.GetLeader().GetTerm():
+		if view.GetClusterId() == "" { // the node gave no answer, or belongs to no cluster yet
+			continue
+		}
+		hasNewerLeader := view.GetClusterId() == best.GetClusterId() && view.GetLeader().GetTerm() > best.GetLeader().GetTerm()
+		if best.GetClusterId() == "" || hasNewerLeader {
 			best = view
 		}
 	}
@@ -51,20 +53,24 @@ func (rem *Remote) bestStatus(ctx context.Context, first *wirepb.StatusResponse)
 // statusAt is the view of the node at one address, or nil if it gives none.
 func (rem *Remote) statusAt(ctx context.Context, addr string) *wirepb.StatusResponse {
 	g := *rem.g
-	g.Endpoints, g.login.endpoints, g.Quiet = []string{addr}, false, true
+	g.Endpoints = []string{addr}
+	g.login.endpoints = false // the endpoints no longer come from the profile
+	g.Quiet = true
 	single := NewRemote(&g, NewConsole(&g), rem.version)
 	defer single.Close()
 	c, err := single.Cluster(ctx)
 	if err != nil {
 		return nil
 	}
-	view, err := c.Status(ctx, false)
+	const local = false // the node may ask its peers
+	view, err := c.Status(ctx, local)
 	if err != nil {
 		return nil
 	}
 	return view
 }
 
+// AskStatus returns the status of the cluster. With local, it returns one node's own view, for which that node asks no others.
 func (rem *Remote) AskStatus(ctx context.Context, local bool) (*wirepb.StatusResponse, error) {
 	c, err := rem.Cluster(ctx)
 	if err != nil {

@@ -32,8 +32,8 @@ func maxBytes() int {
 
 // Filler returns the function that makes the command line for an item's value. Its errors are the item's fault.
 func (c Command) Filler() func(value []byte) ([]string, error) {
-	var places []int
-	takesDash := true
+	var places []int  // the indexes of the placeholder in c.Argv
+	takesDash := true // the input may begin with a dash, because a -- precedes every placeholder
 	for i, word := range c.Argv {
 		if word == c.Placeholder {
 			places = append(places, i)
@@ -69,23 +69,25 @@ func (c Command) optionsEndBefore(i int) bool {
 
 // AllowingDash returns the command with the -- that lets an input begin with a dash.
 func (c Command) AllowingDash() Command {
-	if s, is := c.shellCode(); is && slices.Index(c.Argv, c.Placeholder) > s.at+1 {
+	first := slices.Index(c.Argv, c.Placeholder)
+	if s, is := c.shellCode(); is && first > s.at+1 {
 		// In "sh -c CODE NAME {}", the -- replaces NAME and so becomes $0. As an additional argument it would become $1.
 		return c.with(c.Argv[:s.at+1], []string{"--"}, c.Argv[s.at+2:])
 	}
-	first := slices.Index(c.Argv, c.Placeholder)
 	return c.with(c.Argv[:first], []string{"--"}, c.Argv[first:])
 }
 
+// with returns a command that has the same placeholder, and the joined parts as its Argv.
 func (c Command) with(parts ...[]string) Command {
 	return Command{Argv: slices.Concat(parts...), Placeholder: c.Placeholder}
 }
 
+// mentions tells whether any of the words contains the placeholder.
 func (c Command) mentions(words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, c.Placeholder) })
 }
 
-// shellCode finds the CODE of "sh -c CODE".
+// shellCode finds the CODE of "sh -c CODE". The field at of the result is the index of CODE in c.Argv.
 func (c Command) shellCode() (script, bool) {
 	for _, s := range scriptsOf(c.Argv) {
 		if s.shell && s.isCode {

@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// With -I, a worker puts an item's input in place of a placeholder argument, such as {}. This file refuses the commands in which that
+// would fail or could run the input as code, and suggests a command that works.
+
 const (
 	// Blank stands for the user's own code in a suggested command. It cannot run, on purpose: an example that ran unchanged would
 	// complete items without doing their work.
@@ -49,6 +52,7 @@ func (c Command) Refusal(path string) *Mistake {
 
 func (c Command) firstRefusal(path string) *Mistake {
 	program := programOf(c.Argv)
+	// path is the file of c.Argv[0]. Behind a wrapper such as sudo, the program comes later, and only its name is known.
 	isResolved := program == 0 && path != ""
 	if isBatchFile(path) || !isResolved && isBatchFile(c.Argv[program]) {
 		return c.readStdin("-I cannot serve a .cmd or .bat program, because Windows would run parts of the input as commands")
@@ -86,10 +90,12 @@ func (c Command) withInput() Command {
 	return c.with(c.Argv, []string{c.Placeholder})
 }
 
+// readStdin suggests the same command without the placeholder, so that it reads the input on standard input.
 func (c Command) readStdin(cause string) *Mistake {
 	arguments := slices.DeleteFunc(slices.Clone(c.Argv[1:]), func(word string) bool { return word == c.Placeholder })
 	fix := Command{Argv: slices.Concat(c.Argv[:1], arguments)}
-	// A shell that is left without its command would run standard input instead.
+	// Suggest only the word PROGRAM if the placeholder is still part of an argument, or if the arguments go to a shell. A shell that is
+	// left without its command would run standard input instead.
 	if name, _ := joinedFrom(c.Argv); name != "" || c.mentions(fix.Argv...) {
 		fix.Argv = []string{"PROGRAM"}
 	}
@@ -110,18 +116,21 @@ func (c Command) refusePart(word string) *Mistake {
 		Fix: c.with([]string{"sh", "-c", asScript(c.Argv, c.Placeholder, "1"), "sh", c.Placeholder})}
 }
 
+// refuseJoined refuses a program, such as ssh, that joins the arguments c.Argv[from:] into a line for a shell.
 func (c Command) refuseJoined(name string, from int) *Mistake {
 	m := c.readStdin(name + " hands its arguments to a shell, which could run the input as code")
 	if name == "ssh" && !c.mentions(c.Argv[:from]...) {
 		code := strings.Join(c.Argv[from:], " ")
 		if !passesAsData(code, c.Placeholder) {
-			code, m.IsExample = Blank+" "+c.Placeholder, true
+			code = Blank + " " + c.Placeholder
+			m.IsExample = true
 		}
 		m.Fix.Argv = append(slices.Clone(c.Argv[:from]), "input=$(cat); "+withVariable(code, c.Placeholder, "input"))
 	}
 	return m
 }
 
+// refuseScript refuses a placeholder inside the script s, which an interpreter would run.
 func (c Command) refuseScript(s script) *Mistake {
 	m := c.showExample("the script of "+c.Argv[s.program], c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder}))
 	code := c.Argv[s.at]
@@ -129,8 +138,12 @@ func (c Command) refuseScript(s script) *Mistake {
 	case s.example == nil:
 		m.Fix = c.with([]string{Blank, c.Placeholder})
 	case s.shell && s.isCode && passesAsData(code, c.Placeholder):
-		m.Advice, m.Fix, m.IsExample = "pass the input as an argument of the script", c.withInput(), false
-		m.Fix.Argv[s.at] = withVariable(code, c.Placeholder, strconv.Itoa(len(m.Fix.Argv)-s.at-2))
+		m.Advice = "pass the input as an argument of the script"
+		m.Fix = c.withInput()
+		m.IsExample = false
+		// The input is now the last argument. The shell numbers the arguments after the script from $0.
+		inputNumber := len(m.Fix.Argv) - s.at - 2
+		m.Fix.Argv[s.at] = withVariable(code, c.Placeholder, strconv.Itoa(inputNumber))
 	}
 	return m
 }

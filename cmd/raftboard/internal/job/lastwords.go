@@ -32,7 +32,7 @@ func (m Mask) apply(text string) string {
 // tail keeps the end of a stream.
 type tail struct {
 	end  []byte
-	bars redraw.Filter
+	bars redraw.Filter // drops the old states of progress bars, and passes the rest to add
 }
 
 func (t *tail) Write(p []byte) (int, error) {
@@ -40,6 +40,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// add appends to t.end. It cuts t.end back only at twice tailBytes, so that it seldom copies.
 func (t *tail) add(p []byte) {
 	if len(t.end) > 2*tailBytes {
 		t.end = append(t.end[:0], t.end[len(t.end)-tailBytes:]...)
@@ -51,7 +52,9 @@ func (t *tail) add(p []byte) {
 func (t *tail) words(mask Mask) string {
 	t.add(t.bars.Flush())
 	var lines []string
-	for _, line := range shortenStackTraces(mask.apply(string(t.end[max(0, len(t.end)-tailBytes):]))) {
+	masked := mask.apply(string(t.end[max(0, len(t.end)-tailBytes):]))
+	for _, line := range shortenStackTraces(masked) {
+		// Each \r draws the line anew. Keep the last drawing that is not blank once appendLine has removed the terminal codes.
 		for _, drawn := range slices.Backward(strings.Split(line, "\r")) {
 			if drawn = strings.TrimSpace(string(appendLine(nil, []byte(drawn)))); drawn != "" {
 				lines = append(lines, drawn)
@@ -67,12 +70,12 @@ func addLastWords(ending error, stdout, stderr tail, mask Mask) {
 	switch e := ending.(type) {
 	case *ExitError:
 		e.Output = shareRoom(stdout.words(mask), stderr.words(mask), reasonBytes)
-	case *StoppedError:
+	case *StoppedError: // its message also names the time limit, so leave room for that
 		e.Output = shareRoom(stdout.words(mask), stderr.words(mask), reasonBytes-len("its time limit of 23h59m59s"))
 	}
 }
 
-// shareRoom joins the ends of both streams in at most room bytes. Each gets half, and what the other leaves unused.
+// shareRoom joins the ends of both streams in at most room bytes. Each gets half of the room, plus what the other leaves unused.
 func shareRoom(stdout, stderr string, room int) string {
 	if stdout == "" || stderr == "" {
 		return lastBytes(stderr+stdout, room)

@@ -13,7 +13,7 @@ import (
 // removes it if its process was killed.
 type NodesDir struct {
 	path string
-	lock *os.File // as in Dirs
+	lock *os.File // keeps SweepDirs away while it is open; nil on a system without locks
 }
 
 func nodesPrefix() string { return strings.Replace(dirsPrefix(), "-files-", "-nodes-", 1) }
@@ -33,12 +33,12 @@ func (d *NodesDir) Make() error {
 		return nil
 	}
 	if err == nil {
-		// The directory was made anew, so an old lock is on one that somebody has removed.
+		// If d has a lock already, that lock is on an earlier directory, which somebody has removed. Closing a nil file does no harm.
 		_ = d.lock.Close()
 		d.lock, _ = lockNewDir(d.path) // where there are no locks, other workers do not sweep
 	}
 	return err
 }
 
-// Remove leaves what it cannot delete to the next sweep.
+// Remove deletes the directory. It leaves what it cannot delete to the next sweep.
 func (d *NodesDir) Remove() { _ = (&Dirs{top: d.path, lock: d.lock}).Remove() }

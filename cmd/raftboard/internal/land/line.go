@@ -18,7 +18,11 @@ import (
 
 // This file lands an attempt's commit. The attempt joins the landing line, which is a lock on the board (see train.go).
 // There it rebases its work on the newest commit, runs the check, and completes the item while it moves the branch's
-// tip.
+// tip. The file uses these words:
+//   - The tip is the commit that the branch has to contain, as the board records it. The head is where the branch is on the remote.
+//   - A turn is a lock on the files of the work, which keeps faster items from causing another conflict.
+//   - In a train, several attempts are checked at once, each on top of the commit that its predecessor in the line has proposed.
+//   - A sweep removes the refs that nobody needs any more.
 
 // candidate is the work after a rebase on a commit, with the outcome of its check.
 type candidate struct {
@@ -71,11 +75,12 @@ func (a *attempt) land(ctx context.Context) error {
 
 // tryToLand goes through the line once.
 func (a *attempt) tryToLand(ctx context.Context) (err error) {
-	// The last try failed for an outside cause. Test the remote before joining the line, so that a machine which is cut off from it does
-	// not hold up the others.
 	if a.note.Stage == landnote.HeldUp {
+		// The last try failed for an outside cause. Test the remote before joining the line, so that a machine which is cut off from it
+		// does not hold up the others.
 		_, err = a.look(ctx)
-	} else if a.turn != nil && !a.tree.InUse { // earlier work that has waited for its turn may conflict by now, so find that out before queueing
+	} else if a.turn != nil && !a.tree.InUse {
+		// The work comes from an earlier attempt, and has waited for its turn. It may conflict by now, so find that out before queueing.
 		err = a.applyTo(ctx, a.tree.Start)
 	}
 	if err == nil && !a.secured {
@@ -114,10 +119,14 @@ func (a *attempt) leaveLine(ctx context.Context) {
 	}
 }
 
-// moveTip completes the item with its candidate, and brings the branch there.
+// moveTip lands the candidate in three steps. It pushes the commit to a ref of its own, completes the item together with the change of
+// the board's tip, and then moves the branch to the commit.
 func (a *attempt) moveTip(ctx context.Context, old tip) error {
-	afterwards, c, next := context.WithoutCancel(ctx), a.candidate, old
-	next.Commit, next.Ref = c.commit, a.refs()+a.id.refOf(landingRefs, c.commit)
+	afterwards := context.WithoutCancel(ctx)
+	c := a.candidate
+	next := old
+	next.Commit = c.commit
+	next.Ref = a.refs() + a.id.refOf(landingRefs, c.commit)
 	if planted.Bug("M63") { // the bug: push first
 		_ = a.clone.moveRefs(afterwards, next.Commit+":"+a.head())
 	}
@@ -197,7 +206,9 @@ func (a *attempt) sweepIfLeftOver(v view) {
 // ahead is the commit of the predecessor in the line, or the tip. If that changes during the check, the candidate stays
 // empty.
 func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
-	a.candidate, a.note.Proposed, a.note.Aside = (candidate{}), "", false
+	a.candidate = candidate{}
+	a.note.Proposed = ""
+	a.note.Aside = false
 	if a.inTrain() {
 		a.reportStage(ctx, landnote.Waiting, nil)
 	}
@@ -213,7 +224,7 @@ func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
 		a.note.Proposed = ""
 	case err == nil || dependsOnBase(err):
 		a.candidate = candidate{base, commit, err}
-		a.note.Aside = !a.candidate.movesTip()
+		a.note.Aside = !a.candidate.movesTip() // the attempts behind this one may pass it
 	default:
 		return err
 	}
@@ -246,7 +257,10 @@ func (a *attempt) checkCommit(ctx context.Context, commit, base, ahead string) e
 
 // rebase returns a commit with the work on top of base, or "" if base has all of the work already.
 func (a *attempt) rebase(ctx context.Context, base string) (string, error) {
-	t, commit, q := a.tree, a.tree.Commit, a.tree.git.inquire(ctx)
+	t := a.tree
+	commit := t.Commit
+	q := t.git.inquire(ctx)
+	// The commit can stay only if this attempt's command has made it, and base is its parent. Otherwise the work is committed anew.
 	if !t.InUse || q.commitOf(commit+"^") != base {
 		text := generationLine.ReplaceAllString(q.messageOf(commit), fmt.Sprintf("%s: %d", generationTrailer, a.id.Generation))
 		if q.err == nil {
@@ -260,6 +274,7 @@ func (a *attempt) rebase(ctx context.Context, base string) (string, error) {
 	if q.err == nil {
 		q.err = a.describe(ctx, &a.note, commit)
 	}
+	// base has all of the work if the commit changes no file and is no merge, which would have a second parent.
 	if q.err != nil || a.note.FilesChanged == 0 && q.commitOf(commit+"^2") == "" {
 		return "", q.err
 	}
@@ -331,8 +346,9 @@ func (a *attempt) pushNew(ctx context.Context, commit, ref string) error {
 	}
 	defer cancel()
 	_, err := a.clone.pushFrom(limited, a.tree.git, commit+":"+ref)
-	// Large files are not uploaded again if this attempt has pushed its work before, because a rebase adds none.
-	if err == nil && (!a.secured || !a.tree.InUse) {
+	// If this attempt has pushed its work before, the remote has the large files, because a rebase adds none.
+	pushedBefore := a.secured && a.tree.InUse
+	if err == nil && !pushedBefore {
 		err = a.clone.uploadLargeFiles(ctx, commit)
 	}
 	return err

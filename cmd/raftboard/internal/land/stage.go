@@ -13,9 +13,10 @@ import (
 )
 
 // This file builds the Git index from a work tree. It stages the command's work, and leaves out the files that only
-// belong to this machine or to the setup.
+// belong to this machine or to the setup. The setup is the command of --setup, which prepares the tree for the work.
 
-// change is one path of a diff. Each side is a mode and an object.
+// change is one path of a diff. before and after have the form "MODE OBJECT". The mode 160000 is a submodule, and
+// 000000 means that the file is absent.
 type change struct{ path, before, after string }
 
 func (c change) submoduleCommit() (string, bool) { return strings.CutPrefix(c.after, "160000 ") }
@@ -25,6 +26,7 @@ func (c change) isNew() bool { return strings.HasPrefix(c.before, "000000 ") }
 // changes runs diff-index or diff-tree.
 func (g git) changes(ctx context.Context, command string, args ...string) (list []change, err error) {
 	fields, err := g.paths(ctx, slices.Concat([]string{command, "-r", "-z", "--raw", "--no-renames", "--ignore-submodules=none"}, args, []string{"--"})...)
+	// Each change has two fields: ":OLDMODE NEWMODE OLDOBJECT NEWOBJECT STATUS" and the path.
 	for pair := range slices.Chunk(fields, 2) {
 		if f := strings.Fields(strings.TrimPrefix(pair[0], ":")); len(f) == 5 && len(pair) == 2 {
 			list = append(list, change{pair[1], f[0] + " " + f[2], f[1] + " " + f[3]})
@@ -60,8 +62,9 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 				continue
 			}
 			own := filepath.Join(t.Dir, dir, ".git")
-			if info, missing := os.Lstat(own); missing == nil && info.IsDir() {
-				nested, err = true, cmp.Or(err, os.RemoveAll(own))
+			if info, statErr := os.Lstat(own); statErr == nil && info.IsDir() {
+				nested = true
+				err = cmp.Or(err, os.RemoveAll(own))
 			} else { // a linked work tree, such as an agent makes for its subagents
 				t.Ignored = slices.Sorted(slices.Values(append(t.Ignored, dir)))
 			}
@@ -134,7 +137,9 @@ func (t *tree) belongsToMachine(c change) bool {
 // commitIndex commits what is staged, without running hooks.
 func (t *tree) commitIndex(ctx context.Context, parent, message string) (string, error) {
 	q := t.git.inquire(ctx)
-	content, merged := q.run("write-tree"), slices.DeleteFunc(slices.Clone(t.Merged), func(commit string) bool { return q.contains(parent, commit) })
+	content := q.run("write-tree")
+	// The merged commits become further parents, unless parent contains them already.
+	merged := slices.DeleteFunc(slices.Clone(t.Merged), func(commit string) bool { return q.contains(parent, commit) })
 	if q.err != nil {
 		return "", q.err
 	}
@@ -163,6 +168,7 @@ func (t *tree) applyEarlier(ctx context.Context, commit string) (conflicts []str
 	if err = cmp.Or(err, t.noteEarlierMerge(ctx)); err != nil {
 		return nil, err
 	}
-	marked, err := t.markedFiles(ctx, t.Start, work) // work whose markers were left in applies without a conflict
+	// The earlier attempt may have left conflict markers in its files. Git applies those without a conflict, so look for them too.
+	marked, err := t.markedFiles(ctx, t.Start, work)
 	return slices.Compact(slices.Sorted(slices.Values(append(conflicts, marked...)))), err
 }

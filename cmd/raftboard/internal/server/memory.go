@@ -30,8 +30,9 @@ func (m *mebibytes) String() string { return strconv.FormatUint(uint64(*m), 10) 
 func (m *mebibytes) Set(text string) error {
 	n, err := strconv.ParseUint(text, 0, 64)
 	if err != nil {
-		n, err = units.ParseSize(text)
-		n = n>>20 + min(n%(1<<20), 1)
+		var bytes uint64
+		bytes, err = units.ParseSize(text)
+		n = bytes>>20 + min(bytes%(1<<20), 1) // round up to whole MiB
 	}
 	*m = mebibytes(n)
 	return err
@@ -58,12 +59,14 @@ func fitToMemory(cfg *transport.Config, starting func() bool) error {
 		}
 	}
 	if cfg.Memory >= largePagesFrom {
-		go prefault(largePages(), starting)
+		heap := largePages()        // asks the kernel for large pages where the heap will grow
+		go prefault(heap, starting) // gets those pages ready ahead of their use
 	}
 	limitHeap(cfg.Memory)
 	return nil
 }
 
+// limitHeap keeps the Go runtime below four fifths of the memory, unless the user has set GOMEMLIMIT.
 func limitHeap(memory uint64) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(min(memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers

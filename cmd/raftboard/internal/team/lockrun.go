@@ -78,8 +78,10 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") {
 		env = append(env, "RAFTBOARD_GENERATION=")
 	}
-	// An editor needs the terminal, but a command in the background would take the shell's input.
-	process, err := cli.StartChild(guard, argv, env, !a.console.StdinTerminal || platform.InForeground(os.Stdin))
+	// The command gets our standard input, because an editor needs the terminal. The exception is a terminal while we run in the
+	// background, where the command would take the shell's input.
+	passStdin := !a.console.StdinTerminal || platform.InForeground(os.Stdin)
+	process, err := cli.StartChild(guard, argv, env, passStdin)
 	if err != nil {
 		return fmt.Errorf("starting %s: %w", argv[0], err)
 	}
@@ -90,12 +92,12 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	return a.notHeld(err, job.Fate(err))
 }
 
-// notHeld gives a lost lock its exit code, and says what became of the command.
-func (a *app) notHeld(err error, command string) error {
+// notHeld gives a lost lock its exit code, and appends fate, which says what became of the command. Other errors go to cli.Refused.
+func (a *app) notHeld(err error, fate string) error {
 	if !errors.Is(err, errLost) {
 		return cli.Refused(err)
 	}
-	return &exitcode.Error{Status: exitcode.State, Msg: err.Error() + command, Hint: a.console.Hint("{locks} shows who holds what now")}
+	return &exitcode.Error{Status: exitcode.State, Msg: err.Error() + fate, Hint: a.console.Hint("{locks} shows who holds what now")}
 }
 
 // giveBack unlocks the paths that this command has added to the caller's own --loop, which outlives the
@@ -135,14 +137,15 @@ type holding struct {
 	generations map[string]uint64 // by path
 	newest      uint64            // the highest of those generations
 
-	deadline time.Time // the locks last until then, by the board's last answer
-	renewAt  time.Time // zero if all are for an item, whose worker renews it
-	pause    time.Duration
+	deadline time.Time     // when the first lock expires, by the board's last answer
+	renewAt  time.Time     // when to renew the locks; zero if all belong to an item, because its worker renews those
+	pause    time.Duration // between two confirmations
 }
 
 func (h *holding) add(locks []*boardpb.PathLock) {
 	for _, l := range locks {
-		h.generations[l.GetPath()], h.newest = l.GetGeneration(), max(h.newest, l.GetGeneration())
+		h.generations[l.GetPath()] = l.GetGeneration()
+		h.newest = max(h.newest, l.GetGeneration())
 	}
 }
 
@@ -166,7 +169,10 @@ func (h *holding) confirm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	h.deadline, h.renewAt, h.pause = asked.Add(longestTTL), time.Time{}, slowestCheck
+	// Start from the loosest values. Each lock can tighten them.
+	h.deadline = asked.Add(longestTTL)
+	h.renewAt = time.Time{}
+	h.pause = slowestCheck
 	for _, path := range h.paths {
 		i := slices.IndexFunc(locks, func(l *boardpb.PathLock) bool { return l.GetPath() == path })
 		if i < 0 || locks[i].GetGeneration() != h.generations[path] {
@@ -177,7 +183,9 @@ func (h *holding) confirm(ctx context.Context) error {
 		if ends.Before(h.deadline) {
 			h.deadline = ends
 		}
-		if due := ends.Add(-2 * ttl / 3); locks[i].GetItem() == "" && (h.renewAt.IsZero() || due.Before(h.renewAt)) {
+		due := ends.Add(-2 * ttl / 3) // a renewal is due once a third of the ttl has passed
+		belongsToItem := locks[i].GetItem() != ""
+		if !belongsToItem && (h.renewAt.IsZero() || due.Before(h.renewAt)) {
 			h.renewAt = due
 		}
 		h.pause = max(min(h.pause, ends.Sub(asked)/6), fastestCheck)

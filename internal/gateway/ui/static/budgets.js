@@ -6,6 +6,7 @@ import { html, itemsLink, table } from "./widgets.js";
 
 /**
  * A budget needs a person if it stops the queue, or if jobs have ended without reporting their cost and none has reported any.
+ * The node sends `reported` only if `spent` includes estimates. Otherwise the two are the same.
  * @param {QueueBudget} budget
  */
 const needsPerson = ({ stops, unreported, spent, reported = spent }) => stops || (unreported > 0 && !reported);

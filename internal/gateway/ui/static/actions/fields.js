@@ -20,7 +20,8 @@ export const checkbox = (label, name, checked) =>
 /** Reads a time such as 90s or 1h30m. @param {string} text */
 export function parseDuration(text) {
   const part = /(\d+(?:\.\d+)?)\s*(ms|[dhms])\s*/g;
-  if (text !== "0" && text.replace(part, "")) throw mistake(`"${text}" is not a length of time`, "write it like 90s, 10m or 1h30m");
+  const hasStrayText = text !== "0" && text.replace(part, "") !== "";
+  if (hasStrayText) throw mistake(`"${text}" is not a length of time`, "write it like 90s, 10m or 1h30m");
   const parts = [...text.matchAll(part)].map(([, n, unit]) => Number(n) * UNITS_MS[/** @type {keyof typeof UNITS_MS} */ (unit)]);
   return Math.round(parts.reduce((a, b) => a + b, 0));
 }
@@ -36,6 +37,7 @@ export const initialValue = (value) =>
     ? { value, format: "Text" }
     : { value: visibleJSON(value), format: "JSON" };
 
+/** The options of the field Priority, each as [value, label]. */
 const PRIORITIES = Array.from({ length: 10 }, (_, n) => [String(n), { 0: "0 (first)", 5: "5 (default)", 9: "9 (last)" }[n] ?? n]);
 
 /**
@@ -76,9 +78,9 @@ export const list = (text) => text.split(/[\s,]+/).filter(Boolean);
 export function changesIn(form, initial) {
   /** @template T @param {keyof Initial} name @param {(text: string) => T} read */
   const ifChanged = (name, read) => (typed(form, name) === (initial[name] ?? "") ? undefined : read(typed(form, name)));
-  const newValue = form.get("value") !== (initial.value ?? "") || (initial.format && form.get("format") !== initial.format);
+  const valueChanged = form.get("value") !== (initial.value ?? "") || (initial.format && form.get("format") !== initial.format);
   return {
-    value: newValue ? valueIn(form) : undefined,
+    value: valueChanged ? valueIn(form) : undefined,
     priority: ifChanged("priority", Number),
     delay_ms: ifChanged("delay", parseDuration),
     for: ifChanged("for", String),

@@ -19,12 +19,12 @@ const ROLES = {
   backup: "Reads, saves snapshots and lists tokens.",
 };
 
-const { m, h: hour, d } = UNITS_MS;
+const { m: minute, h: hour, d: day } = UNITS_MS;
 /** The choices for the expiry, in milliseconds. @typedef {Record<string, number>} Lifetimes */
 /** @type {Lifetimes} */
-const LOGIN_LIFETIMES = { "1 hour": hour, "12 hours": 12 * hour, "7 days": 7 * d, "30 days": 30 * d, "1 year": 365 * d, Never: 0 };
+const LOGIN_LIFETIMES = { "1 hour": hour, "12 hours": 12 * hour, "7 days": 7 * day, "30 days": 30 * day, "1 year": 365 * day, Never: 0 };
 /** @type {Lifetimes} */
-const JOIN_LIFETIMES = { "10 minutes": 10 * m, "1 hour": hour, "1 day": d, "7 days": 7 * d };
+const JOIN_LIFETIMES = { "10 minutes": 10 * minute, "1 hour": hour, "1 day": day, "7 days": 7 * day };
 
 /** @param {Lifetimes} lifetimes @param {string} usual */
 const expiryField = (lifetimes, usual) =>
@@ -43,6 +43,7 @@ const addressField = () => html`<details><summary>If the nodes are behind NAT or
 const listIn = (form, name) => (typed(form, name) ? list(typed(form, name)) : undefined);
 
 /**
+ * What the dialog shows once the invitation is made. If the user has closed the dialog by then, the page shows `brief` instead.
  * @param {Invitation} invitation
  * @param {{title: string, command: string, use: string, life: string, more?: unknown}} words
  * @returns {DialogContent}
