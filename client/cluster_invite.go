@@ -82,13 +82,15 @@ func (c *Client) invite(ctx context.Context, kind invite.Kind, cred *boardpb.Cre
 	return Invitation{ID: id, Text: text.Encode(), Endpoints: endpoints}, nil
 }
 
-// currentMembers takes the members from a linearizable read, because the node that is asked may lag.
+// currentMembers returns a node's answer to Members. That node may lag, so the list of members in the answer is replaced with the
+// list from Boards, which is a linearizable read.
 func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, error) {
 	current, err := c.Boards(ctx)
 	if err != nil {
 		return nil, err
 	}
-	members, err := ask(ctx, c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
+	const mayRepeat = true // the call only reads
+	members, err := ask(ctx, c, mayRepeat, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
 		return s.Members(ctx, &wirepb.MembersRequest{})
 	})
 	if err != nil {
@@ -98,7 +100,7 @@ func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, e
 	if len(members.Members) > 0 {
 		return members, nil
 	}
-	// A node that has just founded its cluster has not recorded itself yet.
+	// A node that has just founded its cluster has not recorded itself yet. So ask for that node's own status.
 	own, err := c.Cluster().Status(ctx, true)
 	for _, n := range own.GetNodes() {
 		members.Members = append(members.Members, &boardpb.Node{GrpcAddr: n.GrpcAddr})

@@ -35,7 +35,8 @@ func (w jobWait) results(ctx context.Context, items []string, partial bool) (*Wa
 	if err != nil {
 		return nil, fmt.Errorf("the results of the wait %q could not be read: %w", w.name, err)
 	}
-	got, marks := &Waited{Items: inGivenOrder(rows, items), Results: map[string][]byte{}}, 0
+	got := &Waited{Items: inGivenOrder(rows, items), Results: map[string][]byte{}}
+	marks := 0 // how many results are marked as outdated or invalidated
 	for _, row := range got.Items {
 		switch {
 		case row.Unreadable != "":
@@ -74,16 +75,17 @@ func (w jobWait) readRows(ctx context.Context) (rows []*wirepb.AwaitedRow, failu
 		if err != nil {
 			return nil, "", err
 		}
-		if after == "" {
+		if after == "" { // the first page also describes the wait itself
 			if len(page.GetWaits()) == 0 {
 				return nil, "", ErrNotFound
 			}
 			failure = page.Waits[0].Failure
 		}
-		rows, after = append(rows, page.Items...), page.Next
-		if after == "" {
+		rows = append(rows, page.Items...)
+		if page.Next == "" {
 			return rows, failure, nil
 		}
+		after = page.Next
 	}
 }
 

@@ -104,25 +104,25 @@ func (b *Board) isSameBoard(other *Board) bool {
 	return other.name == b.name && (b.Incarnation() == "" || b.Incarnation() == other.Incarnation())
 }
 
-// underLeases returns the context of a job that holds these leases. Items that the job's writes trigger count their depth from the
-// lease with the least Depth, as the board does for a loop that holds several.
+// underLeases returns the context of a job that holds these leases. If the job's writes fire a trigger, the new item's depth is counted
+// from the lease with the least Depth. The board does the same for a loop (a session) that holds several leases.
 func underLeases(ctx context.Context, leases ...*Lease) context.Context {
-	first := leases[0]
+	shallowest := leases[0]
 	for _, l := range leases {
-		if l.Depth() < first.Depth() {
-			first = l
+		if l.Depth() < shallowest.Depth() {
+			shallowest = l
 		}
 	}
-	// A key without a value, whose version is 0, serves as a lock and has no job.
-	if len(leases) == 1 && first.claimed.GetVersion() > 0 {
-		ctx = context.WithValue(ctx, jobKey{}, underItem{first.Key(), first.loop.b, first})
+	// A single lease names the job, unless its version is 0. Such a key has no value, and only serves as a lock.
+	if len(leases) == 1 && shallowest.claimed.GetVersion() > 0 {
+		ctx = context.WithValue(ctx, jobKey{}, underItem{shallowest.Key(), shallowest.loop.b, shallowest})
 	} else if len(leases) > 1 {
 		ctx = context.WithValue(ctx, batchKey{}, true)
 	}
-	if first.Depth() == 0 {
+	if shallowest.Depth() == 0 {
 		return ctx
 	}
-	return context.WithValue(ctx, underItemKey{}, underItem{key: first.Key(), board: first.loop.b})
+	return context.WithValue(ctx, underItemKey{}, underItem{key: shallowest.Key(), board: shallowest.loop.b})
 }
 
 // itemBehind returns the item that ctx carries from UnderItem, if the board needs it to track the depth of triggers. It does for a

@@ -19,8 +19,8 @@ const (
 	// firstAskAgain is the first pause after this node begins to lead, or the level changes. It doubles up to housekeepEach.
 	firstAskAgain = 10 * time.Millisecond
 
-	// Other writers move the free space of a volume all the time. So its record changes only when so many answers in a
-	// row have differed from it in the same direction, each by this fraction and by these bytes.
+	// Other writers change the free space of a volume all the time. So its record changes only when driftAnswers answers in a
+	// row have differed from it in the same direction, each by more than 1/driftShare of it and by more than driftBytes.
 	driftAnswers = 3
 	driftShare   = 16
 	driftBytes   = 16 << 20
@@ -45,11 +45,11 @@ func (n *Node) followCapacity() {
 		before := level
 		level = n.fsm.View().Cluster().GetLevel()
 		// This node writes the records only while it leads, the voters agree on the state's digest, and the level is at least 3.
-		records := n.IsLeader() && n.doubt.Load() == nil && level >= state.Level3
-		if !records || level != before {
+		mayWrite := n.IsLeader() && n.doubt.Load() == nil && level >= state.Level3
+		if !mayWrite || level != before {
 			clear(watches)
 		}
-		if records {
+		if mayWrite {
 			if len(watches) == 0 {
 				pause = firstAskAgain
 			}

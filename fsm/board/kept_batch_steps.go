@@ -23,20 +23,25 @@ func appendStep(b []byte, k *boardpb.Kept) []byte {
 	scalars := [stepScalars]uint64{uint64(k.Outcome), uint64(k.Code), k.Rev, k.Version, k.Generation, k.Number,
 		uint64(k.ExpiresTMs), uint64(k.Flags), k.Got}
 	texts := [stepTexts]string{k.Key, k.Who, k.Field}
-	at, mask := len(b), uint16(0)
-	b = append(b, 0, 0)
+	var mask uint16
+	at := len(b)
+	b = append(b, 0, 0) // room for the mask, which is filled in last
 	for i, v := range scalars {
 		if v != 0 {
-			mask, b = mask|1<<i, binary.AppendUvarint(b, v)
+			mask |= 1 << i
+			b = binary.AppendUvarint(b, v)
 		}
 	}
 	for i, text := range texts {
 		if text != "" {
-			mask, b = mask|1<<(stepScalars+i), append(binary.AppendUvarint(b, uint64(len(text))), text...)
+			mask |= 1 << (stepScalars + i)
+			b = binary.AppendUvarint(b, uint64(len(text)))
+			b = append(b, text...)
 		}
 	}
 	if len(k.Numbers) > 0 {
-		mask, b = mask|stepHasList, binary.AppendUvarint(b, uint64(len(k.Numbers)))
+		mask |= stepHasList
+		b = binary.AppendUvarint(b, uint64(len(k.Numbers)))
 		for _, v := range k.Numbers {
 			b = binary.AppendUvarint(b, v)
 		}

@@ -22,10 +22,10 @@ const countedNotTold = "(counted)"
 
 // tellEndings returns the lost leases that the answer to this command reports. It notes that in loop, which must be a copy.
 //
-// A command with a sequence number (seq) gets all endings, and so does a keepalive that renews. Other commands cannot
-// acknowledge an ending, and would report it for ever. So only the first of them and its retries report it. The ending stays
-// in the loop all the same: the process that keeps the loop alive must still hear of it, even if a command of its child
-// process came first.
+// The answer to a command with a sequence number (seq) reports all endings, and so does the answer to a keepalive that renews.
+// Other commands cannot acknowledge an ending, so their answers would report it for ever. Among those commands, only the first
+// one and its retries report it. The ending still stays in loop.Untold: the process that keeps the loop alive must hear of it,
+// even if a command of its child process came first.
 func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	c := x.Command()
 	renews := c.GetLoopKeepalive() != nil && !c.GetLoopKeepalive().Acknowledge
@@ -36,12 +36,12 @@ func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	loop.Untold = slices.Clone(loop.Untold)
 	for i, e := range loop.Untold {
 		switch e.ToldKey {
-		case "", countedNotTold:
+		case "", countedNotTold: // no answer has reported it yet
 			countHeard(x, e)
 			loop.Untold[i] = state.CloneEnded(e)
 			loop.Untold[i].ToldKey = cmp.Or(c.IdempotencyKey, toldWithoutIdentity)
 			told = append(told, e)
-		case c.IdempotencyKey:
+		case c.IdempotencyKey: // this is a retry of the command that reported it
 			told = append(told, e)
 		}
 	}
@@ -66,9 +66,9 @@ func isUncountedExpiry(e *boardpb.Ended) bool {
 	return e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED && e.ToldSeq == 0 && e.ToldKey == ""
 }
 
-// CountLateHolder counts the holders of expired leases who turn out to be alive, other than by a command in a loop that is
-// still open. Such a holder closes its loop, uses a loop that has ended, sends a keepalive, or is refused for its old
-// generation.
+// CountLateHolder counts the holder of an expired lease who turns out to be alive. It covers four signs of life: the holder
+// closes its loop, uses a loop that has ended, sends a keepalive, or is refused for its old generation. An ordinary command in an
+// open loop is counted when its answer reports the ending.
 func CountLateHolder(x *state.Txn, r *boardpb.Result) {
 	if !x.AtLevel(state.Level2) || x.ClosedRev() > 0 {
 		return

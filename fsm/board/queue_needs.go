@@ -41,7 +41,8 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 		r.PostedVersion = posted
 	}
 	// Some facts about a grant take too long to find while a log entry is applied. NeedsMarks asks the node that answers the
-	// caller to add them. In this first case, the node checks whether the item's inputs rest on invalidated records.
+	// caller to add them. Four cases set it.
+	// If the item has later versions, prerequisites or earlier attempts, the node checks whether its inputs rest on invalidated records.
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
 	}
@@ -68,6 +69,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 // its result nor wait for it.
 func checkNotNeeded(x *state.Txn, key string) *boardpb.Result {
 	l := x.Lease(key)
+	// The job of another item, the parent, may need this one, as a child or for a wait. Got counts the items that need it.
 	if parent := x.KeptFor(key); parent != "" {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded, Got: uint64(l.GetDependents()) + 1, Missing: []string{parent}}
 	}

@@ -79,9 +79,11 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 		return r
 	}
 	old := x.ItemReview(o.Key)
+	// A command without a step leaves RefundIfLost as it was. A step clears it, unless the step asks for it again.
+	keepsRefund := old.GetRefundIfLost() && o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED
 	v := &boardpb.ItemReview{Key: o.Key, Generation: old.GetGeneration(), Offer: old.GetOffer(), Notes: old.GetNotes(),
 		Failed: old.GetFailed(), CarriedFiles: old.GetCarriedFiles(), CancelledAfter: old.GetCancelledAfter(),
-		RefundIfLost: o.RefundIfLost || old.GetRefundIfLost() && o.Step == boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED}
+		RefundIfLost: o.RefundIfLost || keepsRefund}
 	carried := write{key: o.Key, files: o.CarriedFiles, hadFiles: old.GetCarriedFiles()}
 	if r := cmp.Or(admitFiles(x, &write{key: o.Key, files: o.FailedFiles}), admitFiles(x, &carried)); r != nil {
 		return r
@@ -91,14 +93,16 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	}
 	switch o.Step {
 	case boardpb.ReviewStep_REVIEW_STEP_BEGIN:
-		v.Generation, v.Offer, v.CarriedFiles = o.Generation, nil, withoutTickets(o.CarriedFiles)
+		v.Generation = o.Generation
+		v.Offer = nil
+		v.CarriedFiles = withoutTickets(o.CarriedFiles)
 	case boardpb.ReviewStep_REVIEW_STEP_RESUME:
 		v.Generation = o.Generation
 		noteRepeatedStep(x, x.Lease(o.Key), v.Offer.GetRepeatedStep(), nil)
 	case boardpb.ReviewStep_REVIEW_STEP_END:
 		v.Generation, v.Offer, v.CarriedFiles = 0, nil, nil
 	}
-	if len(o.Note) > 0 {
+	if len(o.Note) > 0 { // an attempt has one note, and the newest attempt's note comes first
 		v.Notes = slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool { return n.Generation == o.Generation })
 		v.Notes = append(v.Notes, &boardpb.ReviewNote{Generation: o.Generation, Note: bytes.Clone(o.Note), WallMs: x.Wall()})
 		slices.SortFunc(v.Notes, func(a, b *boardpb.ReviewNote) int { return cmp.Compare(b.Generation, a.Generation) })
@@ -121,7 +125,8 @@ func lostBetweenJobs(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool
 	}
 	v := x.ItemReview(l.Key)
 	asksForRefund := v.GetRefundIfLost() && v.Generation == l.Generation
-	// A grant is unconfirmed if it went to a waiting claim whose caller never answered. Such an attempt is refunded anyway.
+	// To refund an attempt is to take it off the item's count. An unconfirmed grant, which went to a waiting claim whose caller
+	// never answered, is left out here because it is refunded anyway.
 	return asksForRefund && l.Attempts > 0 && !isUnconfirmed(l)
 }
 
@@ -155,8 +160,8 @@ func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Re
 		RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter}
 	x.PutItemReview(v) // drop the previous offer first, so that the new one can use its room
 	if resultOf(o) != nil {
-		// With true, storeResult only checks that the result could be stored.
-		if r := storeResult(x, o, true); r != nil {
+		const onlyCheck = true // the result is not stored yet, but it must be one that could be stored
+		if r := storeResult(x, o, onlyCheck); r != nil {
 			return r
 		}
 	}

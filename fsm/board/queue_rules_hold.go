@@ -58,9 +58,11 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	if r.Field != "" {
 		return
 	}
-	// The caller does not support attachments, and would have got another answer if it did. So the item is left to newer
-	// workers.
-	if x.HasAttachments() && !x.Command().TakesAttachments && x.FirstClaimable(p, spaces, x.Claimant(Caller(x), true), 0) != x.FirstClaimable(p, spaces, Caller(x), 0) {
+	// An item with attachments is left to newer workers if the caller does not support attachments. That is the case here if
+	// the caller's next item would be another one with that support.
+	const takesAttachments = true
+	lacksSupport := x.HasAttachments() && !x.Command().TakesAttachments
+	if lacksSupport && x.FirstClaimable(p, spaces, x.Claimant(Caller(x), takesAttachments), 0) != x.FirstClaimable(p, spaces, Caller(x), 0) {
 		r.Field, r.Holder = boardpb.FieldAssigned, newerWorkers
 	} else if r.Counts.Assigned > 0 {
 		r.Field = boardpb.FieldAssigned
@@ -90,7 +92,7 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	key := ""
 	switch {
-	case w.Files != nil, w.Lock != nil:
+	case w.Files != nil, w.Lock != nil: // these do not wait for an item
 		return false
 	case w.Next != nil:
 		if key = nextFor(x, w); key == "" {
@@ -108,10 +110,11 @@ func DefersServing(x *state.Txn) bool { return x.AddsRule() || len(wantedRules(x
 
 // wantedRules returns the patterns of the rules that this Txn eases. It returns nil unless a waiting claim can be granted now.
 func wantedRules(x *state.Txn) []state.Pattern {
-	eased, wanted := x.EasedRules(), false
+	eased := x.EasedRules()
 	if len(eased) == 0 {
 		return nil
 	}
+	wanted := false
 	for w := x.NextWait(0); w != nil; w = x.NextWait(w.Number) {
 		switch {
 		case x.Wait(w.Number) == nil: // this Txn has ended it

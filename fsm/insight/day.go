@@ -13,9 +13,10 @@ import (
 // because the caller may have no right to count the others.
 func (a *Activity) readDay(items selection, d *depth) {
 	var rows []dayhistory.Row
-	since, mixed := dayhistory.MinuteOf(a.NowMs), false
-	// within says that a series counts only selected items. Any other series matters only if its newest row lies in the
-	// window.
+	since := dayhistory.MinuteOf(a.NowMs) // the first minute that a selected series covers
+	mixed := false
+	// within says that a series counts only selected items. Any other series is mixed, but that matters only if its newest row
+	// lies in the window.
 	items.b.DayHistory(items.pattern, func(series *boardpb.DaySeries, earlier []byte, within bool) {
 		if within {
 			rows = slices.AppendSeq(rows, dayhistory.Rows(earlier, series.Newest))
@@ -27,14 +28,18 @@ func (a *Activity) readDay(items selection, d *depth) {
 		return
 	}
 	asked := dayhistory.MinuteOf(a.FromMs + 1)
+	// The window begins no earlier than the series do, and at most a day ago.
 	first := max(asked, since, dayhistory.MinuteOf(a.NowMs)-dayhistory.Minutes)
-	a.FromMs, a.Truncated, a.Points = (first-1)*dayhistory.MinuteMs, first > asked, []Point{d.point(a.NowMs)}
+	a.FromMs = (first - 1) * dayhistory.MinuteMs // a minute's number stands for its end
+	a.Truncated = first > asked
+	a.Points = []Point{d.point(a.NowMs)}
 	slices.SortFunc(rows, func(a, b dayhistory.Row) int { return cmp.Compare(b[dayhistory.Minute], a[dayhistory.Minute]) })
+	// d begins with the present numbers of waiting and held items. Going back in time, each row's change is taken off them.
 	for _, row := range rows {
 		if endMs := row[dayhistory.Minute] * dayhistory.MinuteMs; endMs > a.FromMs {
 			a.stepAt(endMs, d).add(row)
 			d.waiting, d.held = d.waiting-row[dayhistory.Waiting], d.held-row[dayhistory.Held]
 		}
 	}
-	a.stepAt(a.FromMs+1, d)
+	a.stepAt(a.FromMs+1, d) // this adds the remaining points, back to the start of the window
 }

@@ -26,8 +26,8 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 		return
 	}
 	b.listReplaced(key, k, newestBefore, lease)
-	// An item of feature level 1 does not record its input, which counts as the first version after the last tombstone. With that
-	// tombstone dropped, the oldest version must be judged again.
+	// An item of feature level 1 does not record which version is its input. The first version after the last tombstone is taken
+	// for it. So when a tombstone is dropped, the oldest version may belong in the other list.
 	if lostTombstone && len(k.versions) > 1 {
 		b.refile(key, k, 0, lease)
 	}
@@ -97,14 +97,16 @@ func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
 	})
 }
 
-// oldestFirst calls each for the replaced versions, and the earlier states of leases and phases, that this Txn may give up,
-// starting at x.oldFrom. Below feature level 3 that includes the named versions, so it then merges the two lists.
+// oldestFirst calls each for all that this Txn may give up, starting at x.oldFrom. That is board.old, which also lists the earlier
+// states of leases and phases. Below feature level 3 the named versions may be given up too, so the two lists are merged.
 func (x *Txn) oldestFirst(each func(replaced) bool) {
 	if x.AtLevel(Level3) || x.b.named.Len() == 0 {
 		x.b.old.Ascend(x.oldFrom, each)
 		return
 	}
-	from, more := x.oldFrom, true // from is where the walk through board.named continues
+	from := x.oldFrom // where the walk through board.named continues
+	more := true      // false once each has asked to stop
+	// namedBefore visits the named versions that were replaced before end.
 	namedBefore := func(end replaced) {
 		x.b.named.Ascend(from, func(r replaced) bool {
 			if r.Before(end) {

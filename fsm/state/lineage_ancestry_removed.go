@@ -18,8 +18,9 @@ import (
 
 // droppedVersions lists the headers of the versions that this Txn gives up, by ref, if anything may rest on them.
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
-	// The sum is 0 if the board has no citation, no item that a trigger has yet to post, and no Ancestry.
-	if x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory == 0 || !x.AtLevel(Level5) {
+	// Only a citation, an item that a trigger has yet to post, or an Ancestry can rest on a version.
+	hasDependents := x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory != 0
+	if !hasDependents || !x.AtLevel(Level5) {
 		return nil
 	}
 	add := func(e *boardpb.Entry) {
@@ -35,6 +36,7 @@ func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 			}
 		}
 	}
+	// A spared version has left its key's history, but was kept because an item refers to it.
 	for _, ch := range sparedTable.staged(x).list {
 		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
 			add(old.header())
@@ -53,6 +55,7 @@ func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 		}
 		// The newest version goes first, because its new Ancestry may list an older dropped version, which then needs one too.
 		for _, ref := range slices.SortedFunc(maps.Keys(dropped), newestFirst) {
+			// A version needs an Ancestry if it is really gone, and a citation or another Ancestry names it.
 			if cited := b.isCited(ref); (cited || index.naming.has(ref)) && !b.keeps(ref) {
 				// An empty Ancestry is stored only for a cited version, or to replace an older Ancestry.
 				if v := x.inherit(dropped[ref], dropped); cited || !isEmptyAncestry(v) || b.ancestryOf(ref) != nil {
@@ -62,6 +65,7 @@ func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 			b.followMark(ref)
 		}
 	}
+	// Storing nil removes a record. Each commit removes only a bounded number.
 	for n := 0; index.unused.Len() > 0 && n < maxListedInputs+len(dropped) && !x.s.budget.Overdrawn(); n++ {
 		ref, _ := index.unused.Min()
 		x.storeAncestry(at, ref, nil)
@@ -80,14 +84,16 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
 		for i, below := range slices.Concat(cites, stored.GetRefs()) {
 			if _, met := cited[below]; !met && canCite(below) {
-				cited[below], todo = i < len(cites), append(todo, below)
+				cited[below] = i < len(cites)
+				todo = append(todo, below)
 			}
 		}
 	}
 	hasKnownSources := func(ref string) bool { return dropped[ref] != nil || b.ancestryOf(ref) != nil }
 	expand(v.Ref)
 	// own is the number of records that the version rests on directly. expand appends the indirect ones to todo.
-	for i, own := 0, len(todo); i < len(todo); i++ {
+	own := len(todo)
+	for i := 0; i < len(todo); i++ {
 		ref := todo[i]
 		_, invalid := markTable.on(b).get(ref)
 		// The walk stops at a record that the board still has. Far beyond the work budget, it also stops at a removed version
@@ -130,16 +136,18 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	return x.b.isCited(ref.String())
 }
 
-// handOverInvalidations runs when the result of the item l is removed. The Ancestry of a later result may list only the pattern
-// entry, which matches l, and not l's result itself. That later result would now lose its flag. So its Ancestry gets one of the
-// invalidated records that l's result rests on. Later invalidations can no longer reach it, so readers then say that its validity
-// is not known.
+// handOverInvalidations runs when the result of the item l is removed. entry is a pattern that matches l.
+//
+// The Ancestry of a later result may list only that pattern, and not l's result itself. If l's result rests on an invalidated
+// record, the later result is flagged for it, and would now lose the flag. So its Ancestry gets one of those invalidated records.
+// A future invalidation can no longer reach the later result through l, so readers say that its validity is not known.
 func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	if l.ResultRef == "" || markTable.on(x.b).len() == 0 || !x.b.lineage.ancestry.byPattern.has(entry) {
 		return
 	}
 	var invalid []string
-	for i, todo := 0, []string{keyRef(splitRef(l.ResultRef))}; i < min(len(todo), maxInherited); i++ {
+	todo := []string{keyRef(splitRef(l.ResultRef))} // l's result, and then whatever it rests on
+	for i := 0; i < min(len(todo), maxInherited); i++ {
 		x.s.budget.Spend(2 * budget.Read)
 		if x.Invalidation(todo[i]) != nil {
 			invalid = append(invalid, strings.Clone(todo[i]))

@@ -69,18 +69,19 @@ func LocksAbove(records interface{ Lease(string) *boardpb.Lease }, key string, e
 }
 
 // LocksBelow is LocksAbove for the locks strictly below a key. Those that this Txn grants do not show.
-func (x *Txn) LocksBelow(key string, each func(*boardpb.Lease) bool) (through bool) {
-	prefix, through := belowLock(key), true
+func (x *Txn) LocksBelow(key string, each func(*boardpb.Lease) bool) (visitedAll bool) {
+	prefix := belowLock(key)
+	visitedAll = true
 	leaseTable.on(x.b).index.Ascend(prefix, func(below string, _ *Record[storedLease]) bool {
 		if !strings.HasPrefix(below, prefix) {
 			return false
 		}
 		if l := x.Lease(below); l != nil && below != key {
-			through = each(l)
+			visitedAll = each(l)
 		}
-		return through
+		return visitedAll
 	})
-	return through
+	return visitedAll
 }
 
 // LocksBelow calls each for the locks strictly below key, starting at from. It reuses one Lease message for all calls.
@@ -115,6 +116,7 @@ func (b *board) followLock(l *boardpb.Lease, sign int) {
 	}
 }
 
+// lockKeyIn returns the lock's key, which is the last part of what followLock has stored under the owner.
 func lockKeyIn(rest string) string { return rest[strings.LastIndexByte(rest, 0)+1:] }
 
 // LocksOf calls each for the locks of an owner. nameLoopItem is the owner's name, optionally followed by one of its loops, and

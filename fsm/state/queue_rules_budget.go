@@ -48,8 +48,8 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 		if old := x.Rule(index.pattern.text); len(old.GetBudgets()) > 0 {
 			r := withBudgets(old, func(s *boardpb.Spending) { change(old.Pattern, s) })
 			x.touchRule(index)
-			// If the rule now stops all grants, or no longer does, that may change which items a later stage has to wait for.
 			ruleTable.put(x, r.Pattern, r, false)
+			// If the rule now stops all grants, or no longer does, that may change which items a later stage has to wait for.
 			if r.Stops() != old.Stops() {
 				x.RecheckFeeders()
 			}
@@ -71,8 +71,9 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		if s.Budget.Name != c.Name {
 			return
 		}
+		// A planted bug is one that fault tests switch on, to prove that they find it. With this one, a new leader counts from zero.
 		all := x.s.cluster.Leaderships
-		if planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs { // the bug: a new leader counts from zero
+		if planted.Bug("M64") && len(s.Spent) > 0 && s.Spent[0].TMs < all[len(all)-1].TMs {
 			s.Spent = nil
 		}
 		addRise(s, x.T(), before, c.Value)
@@ -115,8 +116,8 @@ func (x *Txn) addLateReport(s *boardpb.Spending, p *boardpb.Previous, before, af
 type endedAttempt struct {
 	held      *boardpb.Lease // the lease before the end
 	completed bool
-	ending    string           // the worker's session and the board time, which the items of a batch share, as they end together
-	names     []string         // of the item's counts, whichever attempt reported them
+	ending    string           // the worker's session and the board time; the items of one batch have the same ending
+	names     []string         // the names of the item's counts, from all its attempts
 	totals    []*boardpb.Count // this attempt's total for each of names
 	reported  bool             // the item has counts of this attempt
 	log       *boardpb.AttemptLog
@@ -154,7 +155,8 @@ func (x *Txn) addEndedAttempt(s *boardpb.Spending, a *endedAttempt) {
 		cost = a.totals[i].Value
 	case itemHasCount && x.reusesWork(a.held): // an earlier attempt has reported what that work cost
 		return
-	case a.completed && s.LastEnding != a.ending: // a batch counts once, as its first item may report for all
+	// The job has completed without a report. That counts only once for a batch, whose first item may report for all.
+	case a.completed && s.LastEnding != a.ending:
 		s.Unreported++
 	}
 	paidByBatch := x.AtLevel(Level6) && x.batchHasReported(a.log, s.Budget.Name)
@@ -185,15 +187,17 @@ func (x *Txn) reusesWork(held *boardpb.Lease) bool {
 // budgetHold tells whether one budget holds back a grant that would add so many leases. It does if it is spent, or if what is
 // left is reserved for running jobs.
 func (r RuleState) budgetHold(s *boardpb.Spending, leases int) Hold {
-	// The factor keeps a rounding error in the estimate from starting one more job when the rest of the budget is just enough for
-	// those that run.
+	// The reserved amount is raised by this factor. Otherwise, when the rest of the budget is just enough for the running jobs, a
+	// rounding error could let one more start.
 	const rounding = 1 + 1e-9
 	switch {
 	case s.IsSpent():
 		h := Hold{Why: boardpb.FieldBudget, Rule: r.QueueRule, Budget: s}
 		// Find when enough of the oldest spending will have left the window. Until stays 0 if time does not help.
-		for rest := (&boardpb.Spending{Budget: s.Budget, Spent: s.Spent}); rest.IsSpent() && !rest.Stops(); rest.Spent = rest.Spent[1:] {
+		rest := &boardpb.Spending{Budget: s.Budget, Spent: s.Spent}
+		for rest.IsSpent() && !rest.Stops() {
 			h.Until = rest.Spent[0].TMs + s.Budget.PerMs
+			rest.Spent = rest.Spent[1:]
 		}
 		return h
 	case r.Running > 0 && leases > 0 && s.Reserved(r.Running+leases-1)*rounding >= s.Budget.GetLimit()-s.Sum():
@@ -215,6 +219,7 @@ func (x *Txn) fitsBatch(rules []*ruleIndex) bool {
 	if x.batchWith == "" || x.b.budgets == 0 {
 		return true
 	}
+	// lacks tells whether b has a rule with a budget that a does not have.
 	lacks := func(a, b []*ruleIndex) bool {
 		return slices.ContainsFunc(b, func(r *ruleIndex) bool { return !slices.Contains(a, r) && x.hasBudget(r) })
 	}

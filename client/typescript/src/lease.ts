@@ -72,7 +72,8 @@ export class Lease {
   async #renew(): Promise<void> {
     clearTimeout(this.#timers.renewal);
     this.#renewing ??= new AbortController();
-    const [askedAt, call] = [now(), { idempotencyKey: "", urgentMs: this.grant.ttl_ms / 6, signal: this.#renewing.signal }];
+    const askedAt = now();
+    const call = { idempotencyKey: "", urgentMs: this.grant.ttl_ms / 6, signal: this.#renewing.signal };
     try {
       const { lock, lease } = this.grant;
       await this.session.send("POST", lock ? `locks/${lock}/heartbeat` : `claims/${lease}/heartbeat`, call);
@@ -144,6 +145,7 @@ export class Lease {
         if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();
         if (!hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable") || !persists()) throw error;
+        // The board or the attachment store has no room, or the store is down. An outage of the store is always waited out.
         const storeIsDown = error.code === "store_unavailable" && !["no_store", "full"].includes(error.details.field);
         if (!this.waitsForRoom && !storeIsDown) throw new StopWork(error.details);
         const awaited = error.code === "store_unavailable" ? "the attachment store" : "room";

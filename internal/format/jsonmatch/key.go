@@ -13,11 +13,12 @@ func AppendKey(key []byte, value any) []byte {
 	if kind == kindNumber {
 		n := number(value)
 		key = binary.BigEndian.AppendUint64(key, orderedBits(n))
-		// Those bits settle the order. Only a larger number also needs its digits, because several round to one float.
+		// Below exactBelow, those bits settle the order. A larger number also needs its digits, because several round to one float.
 		if math.IsNaN(n) || math.Abs(n) < exactBelow {
 			return key
 		}
 	}
+	// A zero byte ends the text, so a zero byte within the text is escaped. Another zero ends the parts.
 	key = append(key, strings.ReplaceAll(text, "\x00", "\x00\xff")...)
 	key = append(key, 0)
 	for _, part := range parts {

@@ -68,7 +68,7 @@ func Compile(conditions []string) (func(any) bool, error) {
 
 // check refuses a condition that has an unknown operator, or an ordering operator without a number.
 func check(wanted any) (err error) {
-	elements, _ := wanted.([]any)
+	elements, _ := wanted.([]any) // the conditions within this one; an object's members are added below
 	members, _ := wanted.(map[string]any)
 	for name, operand := range members {
 		isOrdering := slices.Contains([]string{"$gt", "$gte", "$lt", "$lte"}, name) && !math.IsNaN(number(operand))
@@ -102,6 +102,7 @@ func matches(value, wanted any) bool {
 	return Compare(value, wanted) == 0
 }
 
+// holds tests one member of a condition. Its name is an operator, or else the path of a member of value.
 func holds(value any, isObject bool, name string, operand any) bool {
 	switch name {
 	case "$eq", "$ne":
@@ -122,7 +123,10 @@ func holds(value any, isObject bool, name string, operand any) bool {
 // number also reads booleans and digits in a string. Anything else is NaN, which no bound admits.
 func number(value any) float64 {
 	if b, ok := value.(bool); ok {
-		return map[bool]float64{true: 1}[b]
+		if b {
+			return 1
+		}
+		return 0
 	}
 	if n, err := strconv.ParseFloat(strings.TrimSpace(fmt.Sprint(value)), 64); err == nil {
 		return n
@@ -135,8 +139,9 @@ func Compare(a, b any) int {
 	kindA, textA, partsA := sortKey(a)
 	kindB, textB, partsB := sortKey(b)
 	bothNumbers := kindA == kindNumber && kindB == kindNumber
+	// Numbers are compared as floats. But two large numbers may have rounded to the same float, and then their digits decide below.
 	if bothNumbers && (number(a) != number(b) || math.Abs(number(a)) < exactBelow) {
-		return cmp.Compare(number(a), number(b)) // otherwise two long ids may have rounded to one float, and their digits decide below
+		return cmp.Compare(number(a), number(b))
 	}
 	return cmp.Or(kindA-kindB, strings.Compare(textA, textB), slices.CompareFunc(partsA, partsB, Compare))
 }

@@ -24,6 +24,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		return
 	}
 	loop := x.Loop(l.Loop)
+	// An existing log is always updated. A new one is made only if the attempt did not complete, and its worker's process is known.
 	if x.AttemptLog(l.Key, l.Generation) != nil || !completed && loop.GetProcess() != nil {
 		// If the attempt was refunded, l no longer counts it, so its number must come from the lease before this commit.
 		granted := x.LeaseBefore(l.Key)
@@ -59,12 +60,13 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 // sinceRetry lists the ended attempts of an item, the newest first. It stops where the count of attempts
 // began anew, because whoever retries an item has mended what failed before.
 func sinceRetry(l *boardpb.Lease) []*boardpb.Previous {
-	// left is how many ended attempts count against the item's limit. The loop goes back until it has found them all. DroppedAfter
-	// counts those of them that the list no longer holds.
-	left, n := used(l), 0
+	// left is how many attempts count against the item's limit, and have yet to be found in l.Previous.
+	left := used(l)
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		left -= min(left, 1)
+		left -= min(left, 1) // the running attempt is not in that list
 	}
+	// The list has gaps. DroppedAfter is how many counted attempts are missing between an attempt and the next newer one.
+	n := 0
 	for ; n < len(l.Previous) && left > l.Previous[n].DroppedAfter; n++ {
 		p := l.Previous[n]
 		left -= p.DroppedAfter

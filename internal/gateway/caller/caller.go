@@ -12,18 +12,18 @@ import (
 
 // Caller is the authenticated sender of one request.
 type Caller struct {
-	// Client serves all requests of this caller. Its loops (sessions on a board) must be attached or manual, the two kinds that the
-	// client does not renew. Any other kind renews itself, so the node would keep the leases of a dead caller alive.
+	// Client serves all requests of this caller. Get its loops (sessions on a board) only from AttachLoop, or open them with the
+	// option Manual. The client renews any other loop by itself, so the node would keep the leases of a dead caller alive.
 	Client *client.Client
 	Actor  *boardpb.Actor
 	Agent  string // the header Raftboard-Agent
 	Node   inprocess.Conn
-	Host   inprocess.Node // the node without a credential, which is all that a request for the cluster's id has
+	Host   inprocess.Node // the node itself; a request for the cluster's id has no credential, and can use only this
 
 	failedRead atomic.Pointer[wirepb.ReadResponse]
 }
 
-// FailedRead returns the request's last refused read, or nil. The client's error lacks its revision.
+// FailedRead returns the answer to the request's last refused read, or nil. Unlike the client's error, it has the board's revision.
 func (c *Caller) FailedRead() *wirepb.ReadResponse { return c.failedRead.Load() }
 
 // Board returns a handle that remembers nothing of earlier requests.

@@ -41,7 +41,8 @@ func (f *feed) request() *wirepb.WatchRequest {
 // watch runs until receive returns an error, the node ends the watch or ctx ends. If receive returns
 // errEnough, watch returns nil.
 func (f *feed) watch(ctx context.Context, r *wirepb.WatchRequest, receive func(*wirepb.WatchResponse) error) error {
-	var stopped error
+	var stopped error // what receive has returned
+	// A "cut" is the node's reason for ending the watch. It comes as the result, so a message that repeats it is skipped.
 	cut := f.q.caller.Watch(ctx, r, func(m *wirepb.WatchResponse) error {
 		if stopped == nil && m.GetCut() == nil {
 			stopped = receive(m)
@@ -59,7 +60,7 @@ func (f *feed) watch(ctx context.Context, r *wirepb.WatchRequest, receive func(*
 	return refuse(cut)
 }
 
-// opening returns the place at which a watch would begin.
+// opening returns the revision after which a watch would begin.
 func (f *feed) opening(ctx context.Context, r *wirepb.WatchRequest) (at stamp, err error) {
 	err = f.watch(ctx, r, func(m *wirepb.WatchResponse) error {
 		at = stamp{m.GetOpened().GetIncarnation(), m.GetOpened().GetRev() - 1}
@@ -97,6 +98,7 @@ func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*
 		f.cursor.incarnation, f.unmatched = opened.Incarnation, opened.Unmatched
 	}
 	events := m.GetEvents().GetEvents()
+	// upTo is the last revision that this message covers, or 0 if it covers none.
 	upTo := max(m.GetBookmark().GetRev(), m.GetSnapshotEnd().GetRev())
 	if len(events) > 0 {
 		upTo = events[len(events)-1].Event.Rev // a message holds whole revisions
@@ -113,7 +115,7 @@ func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*
 	}
 	for _, e := range events {
 		if !f.cursor.passed(e.Event) {
-			f.cursor = eventCursor{stamp{f.cursor.incarnation, e.Event.Rev}, e.Event.Sub, true}
+			f.cursor = eventCursor{stamp: stamp{f.cursor.incarnation, e.Event.Rev}, sub: e.Event.Sub, inside: true}
 			if err := each(e); err != nil {
 				return err
 			}
@@ -143,10 +145,12 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 		err := f.advance(ctx, m, func(e *wirepb.WatchEvent) error {
 			more = len(events) == limit || size >= maxEventPageBytes
 			if more {
-				f.cursor = last
+				f.cursor = last // advance has already moved the cursor past e, which belongs to the next page
 				return errEnough
 			}
-			events, size, last = append(events, f.object(e)), size+len(e.Entry.GetValue()), f.cursor
+			events = append(events, f.object(e))
+			size += len(e.Entry.GetValue())
+			last = f.cursor
 			return nil
 		})
 		caughtUp = caughtUp || m.GetBookmark() != nil // a watch sends its first bookmark after all the old events
@@ -156,9 +160,9 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 		}
 		return err
 	})
+	timedOut := err != nil && ctx.Err() != nil && f.q.ctx.Err() == nil // the timer has cancelled ctx, and the request goes on
 	switch {
-	// The watch ended for some reason other than the timer of the wait.
-	case err == nil || ctx.Err() == nil || f.q.ctx.Err() != nil:
+	case !timedOut:
 		return events, more, err
 	case len(events) > 0:
 		return events, true, nil

@@ -77,7 +77,7 @@ func (q *request) absent(recipients []string) (absent []string) {
 		return nil
 	}
 	who, _, err := q.board.Who(q.r.Context(), maxPageSize, client.ReadOptions{})
-	if err != nil || who.Total > uint64(len(who.Rows)) {
+	if err != nil || who.Total > uint64(len(who.Rows)) { // an incomplete list cannot show that a name is unknown
 		return nil
 	}
 	for _, name := range names {
@@ -85,9 +85,12 @@ func (q *request) absent(recipients []string) (absent []string) {
 			if who.Rows[i].Status == "gone" {
 				absent = append(absent, name)
 			}
-			// A name that Who does not list may be a script that only reads its inbox. Such a script has a
-			// read position, so the name counts as absent only if it has none.
-		} else if inbox, _, err := q.board.Inbox(q.r.Context(), client.InboxOptions{Name: name, Limit: 1}); err == nil && inbox.ReadThrough == 0 {
+			continue
+		}
+		// A name that Who does not list may be a script that only reads its inbox. Such a script has a
+		// read position, so the name counts as absent only if it has none.
+		inbox, _, err := q.board.Inbox(q.r.Context(), client.InboxOptions{Name: name, Limit: 1})
+		if err == nil && inbox.ReadThrough == 0 {
 			absent = append(absent, name)
 		}
 	}

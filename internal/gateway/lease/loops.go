@@ -99,8 +99,10 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 		entry = &cached{}
 	}
 	change(entry)
-	if known || entry.agentLoop == "" && len(entry.spares) == 0 {
-		return // the entry is cached already, or has no loop; so a name that the board has refused takes no room
+	// A new entry is stored only if it has a loop, so that a name which the board has refused takes no room.
+	isEmpty := entry.agentLoop == "" && len(entry.spares) == 0
+	if known || isEmpty {
+		return
 	}
 	if ls.cache == nil || len(ls.cache) >= maxCached {
 		ls.cache = map[cacheKey]*cached{}
@@ -122,8 +124,8 @@ func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boar
 	return res, err
 }
 
-// openAgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
-// commit, which Loops.With saves.
+// openAgentLoop returns the live loop of an agent's name, or opens one. The loop is "attached": the client uses it, but does not
+// renew it. Each call costs a commit, so Loops.With caches the loop's id.
 func openAgentLoop(ctx context.Context, who Caller) (*client.Loop, error) {
 	b, name := who.board(), who.Agent
 	if name == "" {
@@ -144,7 +146,8 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 	}
 	var id string
 	ls.update(who, func(c *cached) {
-		if who.Process == nil || proto.Equal(who.Process, c.process) { // a different process opens the loop again, so that the board learns of it
+		// Use the cached loop unless the caller's process has changed. Opening the loop again tells the board of the new process.
+		if who.Process == nil || proto.Equal(who.Process, c.process) {
 			id = c.agentLoop
 		}
 	})
@@ -159,7 +162,10 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 	if err != nil {
 		return err
 	}
-	ls.update(who, func(c *cached) { c.agentLoop, c.process, c.renewed = loop.ID(), who.Process, time.Time{} })
+	ls.update(who, func(c *cached) {
+		c.agentLoop, c.process = loop.ID(), who.Process
+		c.renewed = time.Time{} // a renewal is due at once
+	})
 	_, err = ls.useAndRenew(ctx, who, loop, use)
 	return err
 }
@@ -207,7 +213,7 @@ func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop stri
 			c.spares = nil
 		}
 	})
-	for retries := 2; ; retries, id = retries-1, "" {
+	for retries := 2; ; retries-- {
 		opened := id == ""
 		if opened {
 			loop, err := who.board().OpenLoop(ctx, client.LoopOptions{Label: "claim", TTL: privateTTL, Manual: true, Process: who.Process})
@@ -218,11 +224,13 @@ func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop stri
 		}
 		empty, err := use(id, opened)
 		if loopGone(err) && retries > 0 {
+			id = "" // the next round opens a new loop
 			continue
 		}
 		if empty {
 			ls.update(who, func(c *cached) {
-				c.spares = append(c.spares[max(0, len(c.spares)+1-maxSpares):], spare{id, time.Now()})
+				excess := max(0, len(c.spares)+1-maxSpares) // so many of the oldest spares make room
+				c.spares = append(c.spares[excess:], spare{id, time.Now()})
 			})
 		}
 		return err

@@ -39,8 +39,8 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	if a.Item != nil {
 		return ownItem(ctx, a, in)
 	}
-	// A Keeper renews the leases of the agent's loop (its session on the board). The empty call of inLoop
-	// tells the Keeper which loop that is, which it must know even if nothing is granted.
+	// A Keeper renews the leases of the agent's loop (its session on the board). Without a Keeper, a lease must last longer.
+	// With one, the empty call of inLoop tells the Keeper the agent's loop. The Keeper must know it even if nothing is granted.
 	if a.Keeper == nil {
 		in.TTL = cmp.Or(in.TTL, unattendedTTL)
 	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil {
@@ -92,7 +92,8 @@ func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*clien
 		lead := "claimed"
 		if g.Result.Renewed {
 			// A subagent shares its parent's session, and so would be granted its parent's item.
-			lead, next = "you already hold this:", "What you already hold is no new grant. If you did not claim it yourself, another agent "+
+			lead = "you already hold this:"
+			next = "What you already hold is no new grant. If you did not claim it yourself, another agent " +
 				"in your session is working on it: leave it, and call bb_claim with next. Otherwise call bb_finish with the lease when you are done."
 		}
 		heads[i] = fmt.Sprintf("%s %s (generation %d, attempt %d, %s)\nlease: %s", lead, g.Handle.Key, g.Handle.Generation, g.Attempt,
@@ -101,6 +102,7 @@ func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*clien
 			heads[i] += "\nNobody posted this key, so it has no input. If you mistyped it, release it."
 		}
 	}
+	// Fit lowers room, the bytes for each grant, until the whole text fits into an answer.
 	return answer(modeltext.Fit(pageBytes/len(grants), 0, func(room int) (string, error) {
 		var out lines
 		for i, g := range grants {

@@ -13,8 +13,8 @@ import (
 // maxLookups bounds the reads that one call of Uncited costs.
 const maxLookups = 16
 
-// longWord is a constant: a word, with all that could make it a URL, an address or the version of a
-// package.
+// longWord is a constant: it matches a word with the punctuation inside it. So a URL or an address is one word, and no part of it
+// is taken for a ref.
 var longWord = lazyregexp.New(`\w(?:[\w./:@-]*\w)?`)
 
 // refShape is a constant: it matches KEY@VERSION, file:ID@VERSION, phase:ID@VERSION and msg:NUMBER. Only the first form fills the
@@ -30,12 +30,12 @@ type Written struct {
 	Text  string
 	Cites []string
 	Own   string // a ref, or a key in any version, that the text need not cite
-	Mend  string // the call that adds citations, up to its argument cites
+	Mend  string // tells the model which call adds citations, as AppendAgain does
 }
 
-// Uncited returns a line, after a line break, that names the refs which stand only in the text, or
-// "" if there are none. newest returns a key's version, or 0. That lookup tells a ref such as
-// findings/api@3 from a package such as react@18.
+// Uncited returns a warning about the refs that the text mentions but Cites lacks, or "" if there are none. The warning begins
+// with a line break. newest returns a key's version, or 0. That lookup tells a ref such as findings/api@3 from a
+// package such as react@18.
 func (w Written) Uncited(newest func(key string) uint64) string {
 	var missing []string
 	for _, ref := range w.candidates() {

@@ -13,11 +13,13 @@ import (
 )
 
 const (
-	usualHeadStart = 450 * time.Millisecond // so that a node within the supported distance never depends on the proxy
-	redialAfter    = 200 * time.Millisecond
+	// usualHeadStart is enough for a direct connection within the supported distance, so such a node never depends on the proxy.
+	usualHeadStart = 450 * time.Millisecond
+	// redialAfter is the pause before a refused direct connection is tried again.
+	redialAfter = 200 * time.Millisecond
 	// LongHeadStart is enough for a direct connection to the farthest node.
 	LongHeadStart = 750 * time.Millisecond
-	// raceTime lets TCP send its first packet three times.
+	// raceTime limits the race between the direct connection and the proxy. It lets TCP send its first packet three times.
 	raceTime = 4 * time.Second
 )
 
@@ -48,11 +50,12 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, raceTime)
 	defer cancel()
 	headStart := cmp.Or(d.HeadStart, usualHeadStart)
-	reached, known := d.reached.LoadOrStore(addr, false)
+	last, triedBefore := d.reached.LoadOrStore(addr, false)
+	workedLastTime := last.(bool)
 	// The direct connection gets a long head start if it worked last time, and none if it was tried without success.
-	if reached.(bool) {
+	if workedLastTime {
 		headStart = LongHeadStart
-	} else if known {
+	} else if triedBefore {
 		headStart = 0
 	}
 	askProxy := time.After(headStart)
@@ -69,8 +72,9 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			if a.err == nil {
 				return a.conn, nil
 			}
-			// A node that was reached directly has most likely stopped, and a proxy that hangs must not delay the failover.
-			if tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
+			// If the direct way worked last time, or leads to this machine, the node has most likely stopped. Give up without
+			// asking the proxy, because a proxy that hangs would delay the failover.
+			if tunnel == nil && (workedLastTime || failedOnLoopback(a.err)) {
 				return a.conn, a.err
 			}
 			failure.direct = a.err
@@ -130,7 +134,7 @@ func start(ctx context.Context, connect func() (net.Conn, error)) <-chan attempt
 	return done
 }
 
-// failedOnLoopback recognises other names for this machine than localhost.
+// failedOnLoopback tells whether the failed dial went to a loopback address. Names other than localhost can resolve to one.
 func failedOnLoopback(err error) bool {
 	if op, is := errors.AsType[*net.OpError](err); is {
 		addr, is := op.Addr.(*net.TCPAddr)

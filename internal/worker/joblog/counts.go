@@ -52,20 +52,21 @@ func (l *Log) Doubt(name string, total float64, amidSteps bool) string {
 	return doubt
 }
 
-// Carry returns the totals that the board may lack, for a command that does not end the attempt. Call answered after that command.
+// Carry returns the totals that the board may lack, so that a command which does not end the attempt can take them along.
+// Call answered after that command.
 func (l *Log) Carry() (totals []*boardpb.Count, answered func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.counts) == 0 || l.delivered == l.changes {
 		return nil, func() {}
 	}
-	details := l.details
+	detailsBefore := l.details // a counter that rises with each change of the counts or the progress
 	return l.counts.Counts(), func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		// The counts may have changed while the command was on its way, and it may then have overwritten newer totals on the
-		// board. So they are sent again.
-		if l.details != details {
+		// If the counts have changed while the command was on its way, the command may have overwritten newer totals on the
+		// board. So the counts are sent again.
+		if l.details != detailsBefore {
 			l.detailsChanged()
 		}
 	}

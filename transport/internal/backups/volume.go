@@ -10,9 +10,9 @@ import (
 // much again.
 const workingCopies = 2
 
-// OnDataVolume returns how many bytes this node's backups take now on the volume of its data. copies is the most that they can
-// take, as a multiple of the disk budget, which limits the size of all boards. Both are 0 if the backups lie elsewhere, or if
-// there is no schedule.
+// OnDataVolume returns how many bytes this node's backups take now on the volume of its data. The disk budget limits the size of
+// all boards, and so that of one backup. The backups can grow to at most copies times that budget.
+// Both results are 0 if the backups lie elsewhere, or if there is no schedule.
 func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copies uint32) {
 	if s == nil || !s.BesideData {
 		return 0, 0

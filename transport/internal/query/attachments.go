@@ -36,32 +36,35 @@ func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.
 	if (q.GetRef() == "") == (q.GetItem() == "") {
 		return refusal.BadField("ref", "the query must name either a version or an item", "give ref or item, and not both")
 	}
-	e, _, l, _, refused := board.Get(b, keyOfFiles(q))
+	e, _, item, _, refused := board.Get(b, keyOfFiles(q))
 	if refused != nil && refused.Code != boardpb.Code_CODE_NOT_FOUND {
 		return refused
 	}
-	// e is the key's newest entry, and l is its item. The first three cases answer for an item, or for the files that its failed
-	// attempt has left. The others check the ref, and find the version whose files are returned after the switch.
-	switch ref, why := state.ParseRef(q.Ref); {
-	case q.Item != "" && l != nil:
-		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: filesOfJob(b, l, q.After)}
+	if q.Item != "" {
+		if item == nil {
+			return refusal.New(boardpb.Code_CODE_NOT_FOUND, q.Item+" is not an item on this board",
+				"check its key, or ask for the files of a key with ref")
+		}
+		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: filesOfJob(b, item, q.After)}
 		return nil
-	case q.Item != "":
-		return refusal.New(boardpb.Code_CODE_NOT_FOUND, q.Item+" is not an item on this board", "check its key, or ask for the files of a key with ref")
-	case q.Ref == keyOfFiles(q)+attachname.Failed:
+	}
+	if q.Ref == keyOfFiles(q)+attachname.Failed { // the ref names the files that a failed attempt has left
 		row := &wirepb.AttachmentsRow{Ref: q.Ref, Attachments: b.ItemReview(keyOfFiles(q)).GetFailed().GetAttachments()}
 		if len(row.Attachments) == 0 {
 			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "no failed attempt at "+keyOfFiles(q)+" has stored files", "a worker stores them only with --keep-failed")
 		}
 		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: &wirepb.AttachmentsAnswer{Rows: []*wirepb.AttachmentsRow{row}}}
 		return nil
+	}
+	// The ref names one version, or else just a key. For a key, e is its newest version already.
+	switch ref, why := state.ParseRef(q.Ref); {
 	case why != "":
 		return refusal.BadField("ref", fmt.Sprintf("ref %+q: %s", refusal.Clip(q.Ref, 80), why), "give a key, or key@version")
 	case ref.Number > 0:
 		if e = b.EntryAt(ref.Key, ref.Number); e == nil || e.Deleted {
 			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "the board does not have "+q.Ref, "leave the version out to get the newest one")
 		}
-	case refused != nil:
+	case refused != nil: // the key was not found
 		return refused
 	}
 	answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: &wirepb.AttachmentsAnswer{Rows: []*wirepb.AttachmentsRow{filesRow(b, e.Key, e.Version)}}}
@@ -85,10 +88,11 @@ func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.Attachme
 	add := func(prerequisite, key string, version uint64) {
 		if row := filesRow(b, key, version); row.Withheld || len(row.Attachments) > 0 {
 			row.Prerequisite = prerequisite
-			out.Rows, size = append(out.Rows, row), size+proto.Size(row)
+			out.Rows = append(out.Rows, row)
+			size += proto.Size(row)
 		}
 	}
-	if after == "" {
+	if after == "" { // the first page begins with the files of the item's own input
 		add("", l.Key, l.PostedVersion)
 	}
 	keys := donePrerequisites(b, l, after)

@@ -13,10 +13,11 @@ import (
 )
 
 // This file lets a search use an index. It must select and order the same records as a scan does (records.go), so that both give
-// the same answer.
+// the same answer. A source is a key, a message or a file, and a document is one version of a source. If a trigger has posted an
+// item, the record that set the trigger off is called the item's cause.
 
 // record reads the record of a document from the board. An entry comes without its value. The record is empty if the board no
-// longer has it.
+// longer has it. searched says whether a search should look at the record.
 func (x *index) record(all *records, d document) (r record, searched bool) {
 	name := x.names.At(d.source)
 	if id, is := strings.CutPrefix(name, messageNames); is {
@@ -39,13 +40,16 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 
 // selection picks the documents that a scan would visit. Like a scan, it counts the archived messages in all.archived.
 func (x *index) selection(all *records) *rank.Selection {
-	keys, messages, files := all.has(boardpb.Surface_SURFACE_KV), all.has(boardpb.Surface_SURFACE_TRANSCRIPT), all.has(boardpb.Surface_SURFACE_FILE)
+	keys := all.has(boardpb.Surface_SURFACE_KV)
+	messages := all.has(boardpb.Surface_SURFACE_TRANSCRIPT)
+	files := all.has(boardpb.Surface_SURFACE_FILE)
 	// Only a search without a pattern and without a key scope covers all three, and the index keeps that selection ready.
 	if keys && messages && files {
 		all.archived += x.archived
 		return &x.everything
 	}
-	within, scope := make([]bool, len(x.sources)), all.b.Scope()
+	within := make([]bool, len(x.sources)) // whether the search covers each source
+	scope := all.b.Scope()
 	for i := range uint32(len(x.sources)) {
 		switch name := x.names.At(i); {
 		case strings.HasPrefix(name, messageNames):
@@ -64,7 +68,8 @@ func (x *index) selection(all *records) *rank.Selection {
 		case d.isArchived():
 			all.archived++
 		default:
-			selected.Set(&x.words, uint32(id), d.part(within[d.cause], d.flags&docTriggered != 0 && x.withholds(scope, *d)))
+			causeWithheld := d.flags&docTriggered != 0 && x.withholds(scope, *d)
+			selected.Set(&x.words, uint32(id), d.part(within[d.cause], causeWithheld))
 		}
 	}
 	return selected
@@ -110,10 +115,13 @@ func (x *index) walkOrder(a, b int) int {
 	return cmp.Compare(first.version, second.version)
 }
 
-// rankByIndex gives a view a Ranker that uses the index and reads no entries. It wraps q.Hides to learn which entries the view
-// hides, which works because the view walks its entries for the pinned keys before it ranks.
+// rankByIndex gives a view a Ranker that uses the index and reads no entries. The Ranker must skip the entries that the view hides,
+// so q.Hides is wrapped to note them. Those notes are complete in time: before it ranks, the view walks its entries to find the
+// pinned keys, and calls Hides for each.
 func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
-	x, hides, hidden := s.index, q.Hides, make([]bool, len(s.index.documents))
+	x := s.index
+	hides := q.Hides
+	hidden := make([]bool, len(x.documents))
 	q.Hides = func(cur *state.Current) bool {
 		if !hides(cur) {
 			return false
@@ -141,7 +149,7 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 			isOwn := hasWritten && d.author == viewer
 			if isViewed && (q.Mine || !isOwn) {
 				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
-					id++ // the second document of that input
+					id++ // the next document is the same input without the copy of its cause
 				}
 				selected.Set(&x.words, uint32(id), rank.Searched)
 			}

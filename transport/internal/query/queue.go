@@ -36,7 +36,8 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	// Older clients do not know the count of cancelled items, so Parked includes it.
 	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
-	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
+	out.Open = b.OpenRule(pattern) != ""
+	out.Rules = ruleRows(b, actor, pattern)
 	// Owed items are those that triggers have yet to post. Blocked includes them, so that older clients wait for them too.
 	out.Owed = b.OwedItems(pattern)
 	out.Counts.Blocked += out.Owed
@@ -82,7 +83,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 	}
 	out := &wirepb.ResultsAnswer{Next: next, Detailed: true, Removed: &wirepb.RemovedCount{}}
 	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
-	var room markRoom
+	var room markRoom // ends the page early if the warnings about invalidated records (marks) and the sums grow too large
 	for _, item := range items {
 		l := item.Lease
 		row := &wirepb.ItemResult{
@@ -97,7 +98,8 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 		}
 		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
 			// The caller may not read the result. Older clients do not know ResultWithheld, so ResultGone is set too.
-			row.Result, row.Attachments, row.ResultWithheld, row.ResultGone = nil, nil, true, true
+			row.Result, row.Attachments = nil, nil
+			row.ResultWithheld, row.ResultGone = true, true
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs

@@ -39,7 +39,9 @@ class _Handler:
         self.has_told_workers = False  # On Windows, `_hear_ctrl_c` has told them of this signal already.
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        has_told, self.has_told_workers = self.has_told_workers, False
+        has_told = self.has_told_workers
+        self.has_told_workers = False
+        # `_hear_ctrl_c` lets a signal come here only if the previous handler must hear it.
         if has_told or self.tell_workers(number):
             self.previous(number, frame)
 
@@ -65,8 +67,9 @@ def _hear_ctrl_c() -> bool:
     """
     if not isinstance(handler := signal.getsignal(signal.SIGINT), _Handler):
         return False
-    goes_on = handler.has_told_workers = handler.tell_workers(signal.SIGINT)
-    return not goes_on
+    previous_must_hear = handler.tell_workers(signal.SIGINT)
+    handler.has_told_workers = previous_must_hear  # Only in that case will the handler run for this signal.
+    return not previous_must_hear
 
 
 if sys.platform == "win32":
@@ -90,7 +93,8 @@ def draining_on_signals(worker: Draining) -> Iterator[None]:
 
     Only the main thread can set handlers, and those then serve the workers of all threads.
     """
-    _workers[token := object()] = worker
+    token = object()
+    _workers[token] = worker
     if is_main := threading.current_thread() is threading.main_thread():
         if not _in_main_thread:
             _install()

@@ -1,6 +1,8 @@
 """LangGraph's checkpointer. Each method is written once, for asyncio, and `_blocking` makes its blocking form.
 
 A *thread* is LangGraph's word for one series of checkpoints. A *hold* is this client's state for one lease.
+A *place* stores the checkpoints: `Steps` as steps of the job's item, or `Keys` as keys below a prefix.
+In a stored record, the member "about" says what the record belongs to, and "data" is its content.
 """
 
 import copy
@@ -60,10 +62,13 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str | None = None, types: Iterable[type] = ()) -> None:
-        self._board, self._prefix = board, None if prefix is None else checked_prefix(prefix)
+        self._board = board
+        self._prefix = None if prefix is None else checked_prefix(prefix)
         self._strict = board._session.config.strict
         self._values = Values(types, partial(classes_for, self), self._strict)
-        self._memory, self._run, self._warned_of = Memory(), Runner(), set[tuple[str, str]]()
+        self._memory = Memory()
+        self._run = Runner()
+        self._warned_of = set[tuple[str, str]]()
         super().__init__(serde=self._values.serde)
 
     def with_allowlist(self, extra_allowlist: object) -> Self:
@@ -92,8 +97,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
                 raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
         place, name = self._place(), digest(str(thread_id))
+        # This is about the present attempt only. An earlier attempt may have run the thread.
         is_first_run = isinstance(place, Steps) and name not in _known_threads.get(place.hold, ())
-        thread, config = self._thread(thread_id), config or {}
+        thread = self._thread(thread_id)
+        config = config or {}
         if isinstance(place, Steps):
             place.hold.steps.graph_runs[str(thread_id)] += 1
             _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
@@ -106,6 +113,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 await self._run(place.commit({wrote.name: None}, {}))
         newest = await self._newest(thread.folder_of("", None), 1)
         resumes = bool(newest) and not isinstance(input, Command)
+        # `given` and `began_with` are fingerprints: of this call's input, and of the input that began the thread.
         given = None if input is None or isinstance(input, Command) else self._fingerprint(input)
         began_with = (await self._run(thread.load(newest[0][0], "about"))).get("input") if newest else given
         if resumes and given:
@@ -124,7 +132,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         return {"input": None if resumes else input, "config": config, "durability": "sync"} | options
 
     async def aput(self, config: RunnableConfig, checkpoint: Any, metadata: Any, new_versions: Any) -> RunnableConfig:
-        about, metadata = _about(config), get_checkpoint_metadata(config, metadata)
+        about = _about(config)  # The config still has the id of the previous checkpoint, which becomes the parent.
+        metadata = get_checkpoint_metadata(config, metadata)
         about |= {"id": checkpoint["id"], "parent": about["id"], "channels": [*checkpoint["channel_values"]]}
         about |= {"metadata": self._dump(metadata, self._place()), "run": str(metadata.get("run_id", "")) or None}
         snapshots = [name for name, v in checkpoint["channel_values"].items() if type(v).__name__ == "_DeltaSnapshot"]
@@ -160,7 +169,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         about, place = _about(config), self._place()
         # "__pregel_runtime" shows that a graph is running, and that this is no mere look at its state.
         if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
-            config["configurable"][_LEASE], _holds[id(place.hold)] = id(place.hold), place.hold
+            config["configurable"][_LEASE] = id(place.hold)
+            _holds[id(place.hold)] = place.hold
             name = digest(about["thread"])
             if name not in _known_threads.get(place.hold, ()) and await self._newest(f"records/{name}", 1):
                 advice = f"resume it with saver.run({about['thread']!r}, graph, input), since invoke would start over"
@@ -172,8 +182,11 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     async def alist(
         self, config: RunnableConfig | None, *, filter: Any = None, before: Any = None, limit: int | None = None
     ) -> AsyncIterator[CheckpointTuple]:
-        where, folder, threads = (config or {}).get("configurable", {}), "records", dict[str, Thread]()
-        only, bound = where.get("checkpoint_id"), before and before["configurable"].get("checkpoint_id")
+        where = (config or {}).get("configurable", {})
+        only = where.get("checkpoint_id")
+        bound = before and before["configurable"].get("checkpoint_id")
+        folder = "records"  # This folder has a folder for each thread, which has one for each namespace.
+        threads = dict[str, Thread]()  # Holds only the last thread, which the next checkpoint may share.
         if "thread_id" in where:
             thread, namespace = self._thread(where["thread_id"]), where.get("checkpoint_ns")
             folder = thread.folder if namespace is None else thread.folder_of(namespace, only)
@@ -228,7 +241,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
         A checkpoint's rows are known to be complete only once the listing has reached the next checkpoint.
         """
-        limit = count and 8 * count
+        limit = count and 8 * count  # This is a first guess at the number of rows.
         while True:
             found = checkpoints(rows := await self._run(self._place().below(folder, limit or None)))
             if not (count and limit):  # The listing had no limit.

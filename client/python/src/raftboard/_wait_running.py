@@ -1,4 +1,9 @@
-"""Runs one wait or sleep of a job, which either returns or ends the attempt."""
+"""Runs one wait or sleep of a job.
+
+If the wait is over, the call returns. Otherwise the board suspends the job: the attempt ends, and a later one goes on.
+A *hold* is this client's state for one lease. Its *gate* holds back new steps and posts while a wait is being sent.
+An error that is added to `hold.unfit_values` parks the item, because every attempt would meet it.
+"""
 
 import asyncio
 import math
@@ -22,9 +27,9 @@ from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
 
 P = ParamSpec("P")
 
-LOOK_EVERY = 0.01
+LOOK_EVERY = 0.01  # How often a wait checks whether the running steps and posts have finished.
 HOLD_BACK_TIME = 10.0  # A wait holds back new steps and posts only for so long, in case a running step needs them.
-TELL_AFTER = 60.0
+TELL_AFTER = 60.0  # If they run longer than this, the job gets a warning.
 FAILING_TIME = 0.25  # The time that the exception of a step gets to reach the top of its job.
 UNWINDING_TIME = 10.0  # The time that a suspended job gets for its `finally` blocks. Then its worker stops it.
 MAX_MARK_WARNINGS = 10
@@ -54,8 +59,11 @@ def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
 
     @wraps(method)
     def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
-        unfinished, token = cast(Any, args[0])._held.gate.unfinished, _WaitCall()
-        unfinished[token] = args[1] if len(args) > 1 else options.get("name")
+        lease = cast(Any, args[0])
+        name = args[1] if len(args) > 1 else options.get("name")
+        unfinished = lease._held.gate.unfinished
+        token = _WaitCall()
+        unfinished[token] = name
 
         @wraps(method)  # Python's warning of a missing await quotes the name.
         async def wait() -> T:
@@ -215,7 +223,8 @@ async def _prepare(hold: Hold, name: str) -> None:
 
 
 async def _let_calls_finish(hold: Hold, name: str) -> None:
-    gate, began = hold.gate, now()
+    gate = hold.gate
+    began = now()
     earlier_failures = gate.failed_calls
     while gate.is_busy:
         _check_attempt(hold, name)

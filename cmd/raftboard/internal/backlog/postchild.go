@@ -35,12 +35,14 @@ func applyAsk(name string, order *cli.ItemFlags, from *fromFlags) error {
 		return exitcode.Usagef("outside a job, use --for "+name+"; in a batch, set RAFTBOARD_LEASE to the lease of one item",
 			"--ask works only inside a command of work or run")
 	}
-	order.Assignee, order.Question, from.post.Child = name, true, true
+	order.Assignee = name
+	order.Question = true
+	from.post.Child = true
 	return nil
 }
 
-// beginPost keeps "raftboard step --wait-for" in the same job from suspending the job, which would end this process, until endPost is
-// called. Call beginPost only after reading the input, which may be piped from that very step.
+// beginPost keeps the job from being suspended until a.endPost is called. Otherwise a "raftboard step --wait-for" in the same job could
+// suspend it, and so end this process. Call beginPost only after reading the input, which may be piped from that very step.
 func (a *app) beginPost(ctx context.Context) (err error) {
 	a.endPost, err = job.OwnStepDir().PassGate(ctx)
 	return err

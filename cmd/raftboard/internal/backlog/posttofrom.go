@@ -56,18 +56,21 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 	send := func(key func(int) string) (err error) {
 		list.names.key = key
 		opts := f.post
-		opts.ID, opts.Afresh = digest+strings.TrimPrefix(key(0), f.queue), false
+		// The run's id is the digest and the name of the first row, so that firstName can find the run again.
+		opts.ID = digest + strings.TrimPrefix(key(0), f.queue)
+		opts.Afresh = false // the choice of the keys has settled which run this is
 		posted, err = a.postBacklog(ctx, check, list, opts)
 		return err
 	}
 	if !f.post.DryRun && isJobOfItem(ctx, check.board) {
 		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, client.PostToOptions{Child: f.post.Child}, send)
-		// The key is set if PostToFunc has called send. It does not do that if an earlier attempt of the job has posted all rows.
-		if list.names.key != nil {
+		if sendWasCalled := list.names.key != nil; sendWasCalled {
 			return posted, err
-		} else if err != nil {
+		}
+		if err != nil {
 			return client.Posted{}, err
 		}
+		// An earlier attempt of the job has posted all rows. Only their keys remain to be noted.
 		list.names.key = key
 		list.keys.add(key(0))
 		return posted, nil
@@ -93,7 +96,7 @@ func isJobOfItem(ctx context.Context, b *client.Board) bool {
 	}
 	got, _, err := b.Get(ctx, job.Lease.Key, client.ReadOptions{})
 	if err != nil {
-		return !errors.Is(err, client.ErrNotFound) // the post meets any other error too
+		return !errors.Is(err, client.ErrNotFound) // after any other error, go on: the post will meet and report it
 	}
 	return got.GetLease().GetPosted()
 }

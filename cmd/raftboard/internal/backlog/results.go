@@ -165,11 +165,14 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 // printResults prints the items of a queue that has just been counted, and warns of what the output lacks.
 func (a *app) printResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, queue *wirepb.QueueAnswer) (resultTotals, error) {
 	notDone, _ := jsonform.Unfinished(queue.GetCounts())
-	rows, spool := a.newResultRows(f), &resultSpool{memory: spoolMemory}
+	rows := a.newResultRows(f)
+	spool := &resultSpool{memory: spoolMemory}
 	spool.records.NoDisk = func(cause error) {
 		a.console.Warn("note: the results stay in memory (%v); set %s to a folder with room for them", cause, hint.Local.Choose("TMPDIR", "TMP"))
 	}
 	defer spool.close()
+	// The spool collects the items, for output that needs them all first: another order, one document, or CSV.
+	// Otherwise each item is printed as it is read.
 	take := spool.add
 	if f.order == orderByKey && !rows.isDocument() && a.console.Out.Form != render.FormCSV {
 		take = rows.print
@@ -283,7 +286,7 @@ func (a *app) warnWithheld(items int) {
 // isLost reports whether the board no longer has the result. A result that is only withheld from this caller is not lost.
 func isLost(item *wirepb.ItemResult) bool { return item.ResultGone && !item.ResultWithheld }
 
-// isDone reports whether an item is done. No status counts as done, because an older node lists only done items, and sends no status.
+// isDone reports whether an item is done. An item without a status is done too: an older node sends none, and lists only done items.
 func isDone(item *wirepb.ItemResult) bool {
 	return item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE || item.Status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
 }
@@ -293,7 +296,7 @@ func reasonOf(item *wirepb.ItemResult) string {
 	switch blockers := strings.Join(item.BlockedBy, ", "); {
 	case item.Reason != "" || blockers == "":
 		return item.Reason
-	case strings.Contains(blockers, "*"): // an item comes after a pattern, and does not need its items to succeed
+	case strings.Contains(blockers, "*"): // the items of a pattern only have to end, and need not succeed
 		return "waits for " + blockers
 	default:
 		return "needs " + blockers

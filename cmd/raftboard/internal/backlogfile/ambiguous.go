@@ -21,11 +21,13 @@ func (r *reader) checkTitle(l layout) error {
 	if strings.TrimSpace(l.header.cells[0]) == "" { // as in a Markdown table
 		return nil
 	}
+	// A title with several cells or with a comma is not taken for the header of a single column.
 	for _, title := range l.titles {
 		if len(title.cells) > 1 || strings.Contains(title.cells[0], ",") {
 			return nil
 		}
 	}
+	// A comma as the delimiter, or a blank line above the header, shows a real table. But a space after the delimiter suggests prose.
 	likeProse := len(l.header.cells) > 1 && strings.HasPrefix(l.header.cells[1], " ")
 	if !likeProse && (delimiter == ',' || l.header.afterBlank) {
 		return nil
@@ -47,26 +49,27 @@ func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns
 	if isOneCSVColumn || strings.Count(first, separator) != columns-1 {
 		return nil
 	}
-	label, _, _ := strings.Cut(first, separator)
+	firstLabel, _, _ := strings.Cut(first, separator) // a label is the first cell of a line
 	lines, rows := 0, 0
 	for text := range strings.SplitSeq(rest, "\n") {
 		if strings.TrimSpace(text) == "" {
 			continue
 		}
 		lines++
-		start, _, _ := strings.Cut(text, separator)
-		isRow := strings.Count(text, separator) == columns-1 && (start == "") == (label == "")
+		label, _, _ := strings.Cut(text, separator)
+		// A row has all columns, and has a label exactly if the first line has one.
+		isRow := strings.Count(text, separator) == columns-1 && (label == "") == (firstLabel == "")
 		if !isRow {
 			continue
 		}
-		likeProse := strings.HasPrefix(text[len(start):], separator+" ")
+		likeProse := strings.HasPrefix(text[len(label):], separator+" ")
 		// Commas are common in prose, and CSV usually has quoting. So in CSV a line counts as a row only if its first cell also
 		// resembles that of the first line, and no space follows the delimiter.
-		if delimiter == '\t' || shapeOf(start) == shapeOf(label) && !likeProse {
+		if delimiter == '\t' || shapeOf(label) == shapeOf(firstLabel) && !likeProse {
 			rows++
 		}
 	}
-	if 2*rows <= lines {
+	if 2*rows <= lines { // at most half of the lines look like rows
 		return nil
 	}
 	return errorAt(line, "if each line is a row and quotes are ordinary text, add --quoting none; if the cell has several lines, add --quoting standard",

@@ -44,8 +44,10 @@ func (u *upload) send(ctx context.Context, file savedFile, boards []*storedBoard
 }
 
 func (u *upload) sendRecord(ctx context.Context, r *boardpb.SnapshotRecord) error {
-	if u.restorer == nil {
-		u.restorer, u.refs, u.sent, u.told = u.client.RestoreBoard(r.Board), references{}, 0, 0
+	if u.restorer == nil { // this is the first record of a board
+		u.restorer = u.client.RestoreBoard(r.Board)
+		u.refs = references{}
+		u.sent, u.told = 0, 0
 	}
 	u.sent += uint64(proto.Size(r))
 	if u.sent-u.told >= max(progressBytes, u.told/4) {
@@ -71,7 +73,8 @@ func (u *upload) finish(ctx context.Context, b *storedBoard) error {
 	}
 	o := render.Obj("board", b.name, "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.rev)
 	o.AddSet("replaces", was)
-	u.restored.Lines, u.restored.Names = append(u.restored.Lines, o), append(u.restored.Names, b.name)
+	u.restored.Lines = append(u.restored.Lines, o)
+	u.restored.Names = append(u.restored.Names, b.name)
 	u.restored.Table.Row(b.name, cli.Num(r.GetRev()), r.GetIncarnation(), was)
 	return nil
 }

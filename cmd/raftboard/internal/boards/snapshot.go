@@ -89,7 +89,7 @@ func (a *app) saveSnapshot(ctx context.Context, path string, compress *compressi
 	if a.staleBackup() {
 		snapshot = c.SnapshotStale
 	}
-	refs := references{}
+	refs := references{} // the attached files that the snapshot refers to
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
 	content := userfile.Content{Write: func(w io.Writer) (err error) {
@@ -132,7 +132,8 @@ raftboard snapshot inspect check.snap`,
 				t := tallies[r.GetBoard()]
 				if t == nil {
 					t = &boardTally{}
-					tallies[r.GetBoard()], order = t, append(order, r.GetBoard())
+					tallies[r.GetBoard()] = t
+					order = append(order, r.GetBoard())
 				}
 				t.count(r)
 				return refs.take(r)

@@ -61,7 +61,7 @@ func (rem *Remote) ShareNodes(ctx context.Context) (stop func()) {
 func newSharedNodes(rem *Remote) *sharedNodes {
 	g := rem.g
 	s := &sharedNodes{rem: rem, cluster: rem.Conn.Cluster(), wake: make(chan struct{}, 1), dir: job.NewNodesDir(FromRoot(os.TempDir()))}
-	// If --endpoints overrides RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
+	// Use RAFTBOARD_URL only if it is for this cluster. It is not, for example, if --endpoints overrides RAFTBOARD_ENDPOINTS.
 	if !g.HasStrayURL() && (Getenv("RAFTBOARD_ENDPOINTS") == "" || g.inheritsEndpoints()) {
 		s.userURL = Getenv("RAFTBOARD_URL")
 	}
@@ -128,6 +128,7 @@ func (s *sharedNodes) findURLs(ctx context.Context) {
 	s.asked = time.Now()
 	s.update(func() {
 		s.urls.take(found)
+		// The user reaches the nodes without a proxy if a configured URL is a node's own, or has a node's scheme and port.
 		s.sharesURLs = s.sharesURLs || s.urls.direct || sharePort(s.urls.configured, found)
 	})
 }
@@ -144,8 +145,9 @@ func (s *sharedNodes) update(change func()) {
 	if s.sharesURLs {
 		s.file.URLs = s.urls.found
 	}
-	// Nothing is written after the sharing has stopped, or if the file exists and is up to date.
-	if _, missing := os.Stat(s.dir.File()); s.closed || missing == nil && reflect.DeepEqual(s.file, s.written) {
+	_, statErr := os.Stat(s.dir.File())
+	isUpToDate := statErr == nil && reflect.DeepEqual(s.file, s.written)
+	if s.closed || isUpToDate {
 		return
 	}
 	err := cmp.Or(s.dir.Make(), s.file.Write(s.dir.File()))
@@ -162,7 +164,7 @@ func (s *sharedNodes) handOut(env []string) []string {
 	var endpoints, urls string
 	s.update(func() {
 		endpoints, urls = strings.Join(s.endpoints.current(), ","), strings.Join(s.urls.current(), ",")
-		// A script may use the user's value as a single URL, so it stays as it is for as long as it leads somewhere.
+		// A script may expect a single URL. So the user's value stays as it is while it names a proxy, or a node that is still there.
 		if s.userURL != "" && (!s.urls.direct || len(s.urls.stillValid()) > 0) {
 			urls = s.userURL
 		}

@@ -12,21 +12,24 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
-// Translate takes a command line apart, and puts our words in the place of other tools'. It asks no node.
+// Translate takes a command line apart, and replaces the commands and flags of other tools with ours. The Line that it returns is
+// suggested to the user. It asks no node.
 func Translate(root *cobra.Command, typed []string) *Line {
 	l := &Line{cmd: root}
 	globals, words := cutGlobalFlags(root, typed)
 	cmd, rest := findCommand(root, words)
 	l.cmd = cmd
-	l.changed = l.verb() != strings.Join(words[:len(words)-len(rest)], " ")
+	typedVerb := strings.Join(words[:len(words)-len(rest)], " ")
+	l.changed = l.verb() != typedVerb // the user typed it in another case
 	// form is our counterpart of another tool's command, parsed from the table Words. It stays nil if the user typed one of ours.
 	var form *Line
 	if (cmd == root || cli.OnlyGroups(cmd)) && !l.namesQueue(rest) {
 		word, length := lookUp(words)
-		if cmd.Name() == "log" { // which is for a node's Raft log
+		if cmd.Name() == "log" { // our command log is about a node's Raft log, which the user hardly means
 			l.note("history KEY lists the versions of a key, logs KEY shows what a job has printed, and " + allChanges)
 		}
-		l.Unknown, rest = strings.Join(words[:length], " "), words[length:]
+		l.Unknown = strings.Join(words[:length], " ")
+		rest = words[length:]
 		l.note(hint.Local.Reword(word.Note))
 		if word.Ours == "" {
 			l.cmd = nil
@@ -35,7 +38,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 		form = parseForm(root, word.Ours)
 		l.cmd, l.changed = form.cmd, true
 	} else if l.changed {
-		l.Unknown = strings.Join(words[:len(words)-len(rest)], " ")
+		l.Unknown = typedVerb
 	}
 	if l.is("list") && slices.ContainsFunc(rest, stateFlag.MatchString) {
 		l.cmd, _ = findCommand(root, []string{"claims"})
@@ -57,7 +60,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 		l.cmd = nil
 	case l.is("purge") && !l.has("state") && len(l.args) == 1:
 		l.cmd, _ = findCommand(root, []string{"cancel"})
-		l.drop("dry-run")
+		l.drop("dry-run") // so that the line does not have the flag twice
 		l.add("dry-run")
 		l.note("for the items that still wait, use cancel")
 		l.note(dryRunNote)
@@ -82,10 +85,11 @@ func (l *Line) namesQueue(rest []string) bool {
 		return false
 	}
 	_, length := lookUp([]string{"queue", rest[0]})
-	isSlip := func(c *cobra.Command) bool {
+	isOtherToolsCommand := length > 0
+	isMistyped := func(c *cobra.Command) bool {
 		return mend.IsTypo(rest[0], c.Name()) || slices.Contains(c.SuggestFor, rest[0])
 	}
-	return length == 0 && !slices.ContainsFunc(l.cmd.Commands(), isSlip)
+	return !isOtherToolsCommand && !slices.ContainsFunc(l.cmd.Commands(), isMistyped)
 }
 
 // Hint answers an unknown command with ours, or says that there is none.
@@ -98,12 +102,13 @@ func (l *Line) Hint() string {
 	return l.cmd.CommandPath() + "?"
 }
 
+// cutGlobalFlags splits off the flags that stand before the command, with their values.
 func cutGlobalFlags(root *cobra.Command, words []string) (globals, rest []string) {
 	n := 0
 	for n < len(words) && isDashed(words[n]) {
 		name, _, joined := splitFlag(words[n])
 		if f := flagOf(root, name); !joined && (f == nil || f.NoOptDefVal == "") {
-			n++
+			n++ // the next word is the flag's value
 		}
 		n = min(n+1, len(words))
 	}
@@ -120,7 +125,7 @@ func findCommand(cmd *cobra.Command, words []string) (*cobra.Command, []string) 
 	return cmd, words
 }
 
-// lookUp finds the row for the first two words, or else for the first.
+// lookUp finds the row of the table Words for the first two words, or else for the first. length is how many words matched.
 func lookUp(words []string) (row Word, length int) {
 	for length = min(2, len(words)); length > 0; length-- {
 		phrase := strings.ToLower(strings.Join(words[:length], " "))
@@ -155,9 +160,10 @@ func (l *Line) fill(form *Line, understood bool) {
 	if !understood || tooMany || otherSubject {
 		l.args, l.child = nil, nil
 	}
-	for _, blank := range form.args[min(len(l.args), len(form.args)):] {
-		if !strings.HasPrefix(blank, "[") && l.feed == nil {
-			l.args = append(l.args, strings.TrimSuffix(blank, "…"))
+	for _, unfilled := range form.args[min(len(l.args), len(form.args)):] {
+		isOptional := strings.HasPrefix(unfilled, "[")
+		if !isOptional && l.feed == nil {
+			l.args = append(l.args, strings.TrimSuffix(unfilled, "…"))
 		}
 	}
 	// In other tools, * matches every key. Our commands do that when they get no pattern.
@@ -166,6 +172,7 @@ func (l *Line) fill(form *Line, understood bool) {
 	}
 	l.lead = form.lead
 	for _, o := range form.flags {
+		// The form's --all is left out if the user has chosen a state.
 		isNarrowed := o.name == "all" && slices.ContainsFunc([]string{"parked", "done", "free", "cancelled"}, l.has)
 		if !l.has(o.name) && !isNarrowed {
 			l.flags = append(l.flags, o)

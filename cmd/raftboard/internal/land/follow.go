@@ -106,6 +106,7 @@ func mirror(home string) string { return "refs/raftboard-seen/" + filepath.Base(
 // fetchView returns a view without a tip.
 func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err error) {
 	here := mirror(b.home)
+	// The refspecs follow the options on git's command line.
 	for _, kind := range []string{startRefs, landingRefs, checkRefs} {
 		options = append(options, "+"+b.refs()+kind+"*:"+here+kind+"*")
 	}
@@ -115,6 +116,7 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 	}
 	v.refs, err = b.clone.localRefs(ctx, here)
 	v.head = v.refs["head"]
+	// Without a remote, the branch is the clone's own. If it has moved from the last tip, find out who has it checked out.
 	if err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
 		if dir, err := b.checkedOutIn(ctx); err != nil || isTree(dir) {
 			// A command has the branch checked out in its work tree. Its commits there must not be taken for a person's pushes.
@@ -139,7 +141,7 @@ const (
 // judge returns a *StoppedError unless workers may follow the tip.
 func (b *Branch) judge(ctx context.Context, v view) error {
 	t := v.tip
-	switch c := b.conflict.Load(); {
+	switch conflict := b.conflict.Load(); {
 	case t.stored == nil:
 		return &StoppedError{Branch: b.Name, Cause: "the board has forgotten its tip", NextStep: "To go on from the branch as it is, start a worker again"}
 	case t.Commit == "":
@@ -150,9 +152,10 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 		return b.stop(v, otherRepository)
 	case v.head == "":
 		return b.stop(v, "the branch was deleted")
-	case c != nil && c.tip == t.Commit && c.head == v.head:
-		return c.stop
+	case conflict != nil && conflict.tip == t.Commit && conflict.head == v.head:
+		return conflict.stop
 	}
+	// b.followed is the last tip that passed these checks. The new tip must contain it, unless landing was started anew since.
 	if b.followed.Start == t.Start {
 		if err := b.require(ctx, v, t.Commit, b.followed.Commit, "the tip on the board does not descend from the last one"); err != nil {
 			return err
@@ -171,19 +174,21 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 	if err != nil {
 		return err
 	}
-	// The attempt still runs, or it has ended in some other way than by completing the item.
-	if id.holds(item.Lease) || id.ending(item.Lease) != 0 && !id.completed(item.Lease) {
+	stillRuns := id.holds(item.Lease)
+	endedOtherwise := id.ending(item.Lease) != 0 && !id.completed(item.Lease) // 0 means that the item lists no such ending
+	if stillRuns || endedOtherwise {
 		return b.stop(v, "the tip on the board is the work of an attempt that did not complete "+id.Key)
 	}
+	// The branch must contain the commit on which the tip was built.
 	return b.require(ctx, v, v.head, t.Commit+"^", "the branch was rewritten")
 }
 
-// require stops landing unless a history contains a commit.
-func (b *Branch) require(ctx context.Context, v view, history, commit, otherwise string) error {
-	if found, err := b.clone.contains(ctx, history, commit); found || err != nil {
+// require returns a *StoppedError with the given cause, unless descendant has commit in its history.
+func (b *Branch) require(ctx context.Context, v view, descendant, commit, cause string) error {
+	if found, err := b.clone.contains(ctx, descendant, commit); found || err != nil {
 		return err
 	}
-	return b.stop(v, otherwise)
+	return b.stop(v, cause)
 }
 
 func (b *Branch) stop(v view, cause string) *StoppedError {
@@ -210,9 +215,9 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 		if n >= 3 && refused != nil {
 			return v, b.explainRefusal(v, refused)
 		}
-		behind, err := b.clone.contains(ctx, v.tip.Commit, v.head)
+		canFastForward, err := b.clone.contains(ctx, v.tip.Commit, v.head)
 		commit := v.tip.Commit
-		if err == nil && !behind {
+		if err == nil && !canFastForward {
 			commit, err = b.merge(ctx, v)
 		}
 		if err != nil {
@@ -229,13 +234,14 @@ func (b *Branch) explainRefusal(v view, refused error) error {
 		return fmt.Errorf("cannot move %s to its tip: %w", b.Name, refused)
 	}
 	stop := b.stop(v, fmt.Sprintf("%s refuses to move it to its tip %s: %s", b.clone.remote, short(v.tip.Commit), cut(b.Mask(refused.Error()), 600)))
-	stop.NextStep, stop.mayPass = "Allow that push. "+stop.NextStep, true
+	stop.NextStep = "Allow that push. " + stop.NextStep
+	stop.mayPass = true
 	return stop
 }
 
 // publish fast-forwards the branch to commit, which contains the tip. from is the head that the branch is expected to have. The same
-// push deletes the tip's landing ref and the needless refs. Despite --force-with-lease, it forces nothing: those two options only keep
-// it from putting back what a person has taken off the branch.
+// push deletes the tip's landing ref and the needless refs. The push forces nothing. It uses --force-with-lease only to fail if the
+// branch or the landing ref has changed, so that it never puts back what a person has taken off the branch.
 func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needless ...string) error {
 	move := []string{"--force-with-lease=" + b.head() + ":" + from, commit + ":" + b.head()}
 	all := slices.Concat(move, []string{"--no-verify", "--atomic", "--force-with-lease=" + t.Ref + ":" + t.Commit, ":" + t.Ref})
@@ -243,7 +249,8 @@ func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needle
 		all = append(all, ":"+ref)
 	}
 	rejected, err := b.clone.pushFrom(ctx, b.clone.git, all...)
-	if statusOf(err) > 0 && (strings.Contains(err.Error(), "--atomic") || forbiddenPush.MatchString(rejected[t.Ref])) { // not every server takes atomic pushes, or deletions
+	// Some servers refuse atomic pushes or deletions. Then move only the branch, and leave the other refs to the sweep.
+	if statusOf(err) > 0 && (strings.Contains(err.Error(), "--atomic") || forbiddenPush.MatchString(rejected[t.Ref])) {
 		if err = b.clone.moveRefs(ctx, move...); err == nil {
 			concurrent.Notify(b.sweepNow)
 		}

@@ -24,7 +24,7 @@ import (
 func (a *app) phaseAuditCommand() *cobra.Command {
 	var after uint64
 	var to string
-	// The value of --to is optional, so the - of "--to -" arrives as an argument.
+	// The value of --to is optional. So "--to -" gives the flag its default, AuditFile, and the - arrives as an argument.
 	toStdout := func(args []string) bool { return to == jsonform.AuditFile && slices.Contains(args, userfile.Standard) }
 	c := cli.Leaf(cli.Verb{Use: "audit [PHASE]", Short: "List every operation on phases, including refused ones",
 		Long: `Reads are summed up for each second and node, and so are a caller's refusals above ten a second. The
@@ -33,14 +33,15 @@ board keeps the newest max_audit records.`,
 raftboard phase audit --to=audit.jsonl`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if toStdout(args) {
-				args = args[1:]
+				args = args[1:] // only the number of arguments matters here, and the - does not count
 			}
 			return cobra.MaximumNArgs(1)(cmd, args)
 		},
 		Run: func(ctx context.Context, args []string) error {
 			if toStdout(args) {
 				at := slices.Index(args, userfile.Standard)
-				to, args = userfile.Standard, slices.Delete(args, at, at+1)
+				args = slices.Delete(args, at, at+1)
+				to = userfile.Standard
 			}
 			phase := strings.Join(args, "")
 			b, err := a.remote.Board(ctx)
@@ -54,7 +55,8 @@ raftboard phase audit --to=audit.jsonl`,
 				Columns: render.Cols("NUMBER", "TIME", "AGENT", "OPERATION", "PHASE", "VERSION", "STATUS", "KEYS", "REASON", "+LOOP", "+REV")}}
 			var records []*boardpb.AuditRecord
 			oldest, err := a.eachAudit(ctx, b, phase, after, func(r *boardpb.AuditRecord) error {
-				records, view.Names = append(records, r), append(view.Names, cli.Num(r.GetNumber()))
+				records = append(records, r)
+				view.Names = append(view.Names, cli.Num(r.GetNumber()))
 				view.Table.Row(cli.Num(r.GetNumber()), render.Time(r.GetWallMs()), r.GetAgent(), jsonform.AuditOperation(r), r.GetPhase(), auditVersions(r),
 					jsonform.AuditStatus(r), auditKeys(r), auditReason(r), r.GetLoop(), cli.Num(r.GetRev()))
 				return nil
@@ -74,14 +76,16 @@ raftboard phase audit --to=audit.jsonl`,
 // eachAudit walks the records page by page, and warns if the board has dropped some of those that were asked for. It returns the number
 // of the oldest record that the board keeps.
 func (a *app) eachAudit(ctx context.Context, b *client.Board, phase string, after uint64, each func(*boardpb.AuditRecord) error) (oldest uint64, err error) {
-	first := after
+	askedAfter := after
 	for {
 		got, _, err := b.PhaseAudit(ctx, phase, after, 1000, a.remote.Reading())
 		if err != nil {
 			return 0, cli.Refused(err)
 		}
-		if oldest = got.GetOldest(); after == first && oldest > first+1 {
-			a.console.Warn("records %d to %d were given up: the setting max_audit of the board keeps more", first+1, oldest-1)
+		oldest = got.GetOldest()
+		isFirstPage := after == askedAfter
+		if isFirstPage && oldest > askedAfter+1 {
+			a.console.Warn("records %d to %d were given up: the setting max_audit of the board keeps more", askedAfter+1, oldest-1)
 		}
 		for _, r := range got.GetRecords() {
 			if err := each(r); err != nil {

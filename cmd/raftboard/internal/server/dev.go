@@ -62,7 +62,10 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 }
 
 func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error {
-	cfg.Name, cfg.Auth, cfg.BootstrapExpect, cfg.Version, cfg.ClusterName = devName, transport.AuthOff, 1, a.version, devName
+	cfg.Name, cfg.ClusterName = devName, devName
+	cfg.Auth = transport.AuthOff
+	cfg.BootstrapExpect = 1
+	cfg.Version = a.version
 	logger, err := a.logger(level, "auto")
 	if err != nil {
 		return err
@@ -86,7 +89,8 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 				a.console.Warn("warning: the data was not deleted, so delete %s yourself: %v", dir, err)
 			}
 		}()
-		cfg.DataDir, fate = dir, "data is deleted on exit (--data-dir keeps it)"
+		cfg.DataDir = dir
+		fate = "data is deleted on exit (--data-dir keeps it)"
 	}
 	return a.serve(ctx, cfg, func(s *transport.Server) {
 		a.console.Warn("raftboard dev · one node · no auth · %s · not for production", fate)
@@ -111,21 +115,21 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			a.console.Warn("The dashboard is at %s", dashboardURL(cfg, s.HTTPAddr()))
 			a.console.Warn("HTTP is at http://%[1]s, MCP at http://%[1]s/mcp", s.HTTPAddr())
 		}
-		endpoint := ""
+		exports := "" // the shell commands that direct the suggested commands to this node
 		if s.GRPCAddr() != "127.0.0.1:8970" {
-			endpoint = hint.Local.Export("RAFTBOARD_ENDPOINTS", s.GRPCAddr()) + "; "
+			exports = hint.Local.Export("RAFTBOARD_ENDPOINTS", s.GRPCAddr()) + "; "
 		}
 		if name, err := profile.UserStore().Selected(cli.Getenv(profile.Variable)); name != "" || err != nil {
 			noProfile := hint.Local.Export(profile.Variable, profile.None)
 			a.console.Warn("note: you are logged in, so commands go to your profile's cluster. For this node, %s; "+
 				"in an agent's configuration, add --profile %s.", noProfile, profile.None)
-			endpoint = noProfile + "; " + endpoint
+			exports = noProfile + "; " + exports
 		}
 		if s.HTTPAddr() != "" && s.HTTPAddr() != defaultHTTPAddr {
 			a.console.Warn("For Python: %s", hint.Local.Export("RAFTBOARD_URL", "http://"+s.HTTPAddr()))
 		}
 		a.console.Warn("gRPC %s is ready. Try: %sraftboard append facts/hello %s; raftboard list; raftboard watch",
-			s.GRPCAddr(), endpoint, hint.Local.Choose(`'"world"'`, "world --text"))
+			s.GRPCAddr(), exports, hint.Local.Choose(`'"world"'`, "world --text"))
 	})
 }
 

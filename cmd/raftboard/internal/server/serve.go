@@ -97,20 +97,20 @@ raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
 			}
 			f.cfg.Logger, f.cfg.Version = logger, a.version
 			f.warnOfLongCertificate()
-			end, err := f.openTrace()
+			closeTrace, err := f.openTrace()
 			if err != nil {
 				return err
 			}
 			closeHooks, err := f.openHooks()
 			if err != nil {
-				return errors.Join(err, end())
+				return errors.Join(err, closeTrace())
 			}
 			defer closeHooks()
 			var up func(*transport.Server)
 			if f.cfg.Enrollment.Init && !transport.Enrolled(f.cfg.DataDir) {
 				up = f.sayNextStep
 			}
-			return errors.Join(a.serve(ctx, f.cfg, up), end())
+			return errors.Join(a.serve(ctx, f.cfg, up), closeTrace())
 		}})
 	f.declare(c.Flags())
 	return c
@@ -187,6 +187,7 @@ func (f *serveFlags) finish() error {
 	if !slices.Contains([]string{"", node.BoltLog, node.WALLog}, f.cfg.LogStore) {
 		return exitcode.Usagef("--log-store "+node.BoltLog, "--log-store %q is neither %s nor %s", f.cfg.LogStore, node.BoltLog, node.WALLog)
 	}
+	// --advertise gives the host for each port that has no advertised address of its own.
 	for _, part := range []struct {
 		advertised *string
 		addr       string
@@ -285,9 +286,11 @@ func (a *app) logger(level, format string) (hclog.Logger, error) {
 // serve runs a node until a signal arrives or the node stops by itself. It calls up, if set, once the node
 // listens.
 func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transport.Server)) error {
-	loaded, stopPacing := paceCollector(extraHeap(cfg.Memory))
+	// The garbage collector runs rarely while the node loads its state. After paceByStateSize, its pace follows the state's size.
+	paceByStateSize, stopPacing := paceCollector(extraHeap(cfg.Memory))
 	defer stopPacing()
 	var server atomic.Pointer[transport.Server]
+	// starting tells whether the node is still loading its state or replaying its log.
 	starting := func() bool {
 		s := server.Load()
 		if ctx.Err() != nil {
@@ -305,14 +308,14 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 		return err
 	}
 	sd := newSystemdNotifier()
-	started := sd.ExtendStart()
+	started := sd.ExtendStart() // systemd waits for the start until started is called
 	s, err := transport.Start(ctx, cfg)
 	started()
 	if err != nil {
 		return startError(err)
 	}
 	server.Store(s)
-	loaded(func() uint64 {
+	paceByStateSize(func() uint64 {
 		if n := s.Node(); n != nil {
 			return n.View().MemoryUsed()
 		}
@@ -324,7 +327,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", usesTLS(cfg),
 		"version", cfg.Version, "http", s.HTTPAddr(), "dashboard", dashboardURL(cfg, s.HTTPAddr()))
 	sd.Say("READY=1", "STATUS=serving on "+s.GRPCAddr())
-	signals.of(s)
+	signals.of(s) // from now on, SIGHUP and SIGUSR1 act on this server
 	if up != nil {
 		up(s)
 	}
@@ -402,7 +405,9 @@ func dashboardURL(cfg transport.Config, addr string) string {
 	}
 	host, _, _ := net.SplitHostPort(cfg.HTTPAddr) // prefer the configured name, because the certificate may lack the bound address
 	grpcHost, _, _ := net.SplitHostPort(cfg.GRPCAddr)
-	if net.ParseIP(bound).IsUnspecified() || host == grpcHost && cfg.AdvertiseGRPC != "" {
+	onAllInterfaces := net.ParseIP(bound).IsUnspecified()
+	hostIsAdvertised := host == grpcHost && cfg.AdvertiseGRPC != "" // others reach this host under the advertised name
+	if onAllInterfaces || hostIsAdvertised {
 		host, _, _ = net.SplitHostPort(cfg.AdvertiseGRPC)
 	}
 	scheme := "http://"

@@ -58,12 +58,14 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 		}
 		all.Tally.Changed += r.GetTally().GetChanged()
 		all.Tally.Forbidden += r.GetTally().GetForbidden()
-		all.Rev, all.Locks, all.Ended = max(all.Rev, r.GetRev()), append(all.Locks, r.GetLocks()...), append(all.Ended, r.GetEnded()...)
+		all.Rev = max(all.Rev, r.GetRev())
+		all.Locks = append(all.Locks, r.GetLocks()...)
+		all.Ended = append(all.Ended, r.GetEnded()...)
 	}
 	view := render.View{Object: render.From(jsonform.Unlocked(all)), Names: []string{cli.Num(all.Tally.Changed)},
 		Text: fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)}
+	// all.Locks lists the locks of others that the unlock has met and left alone. The notes are deferred, so that they follow the output.
 	switch {
-	// all.Locks lists the locks of others that the unlock has met and left alone.
 	case all.Tally.Changed == 0 && len(all.Locks) > 0:
 		return a.notYours(ctx, all.Locks)
 	case all.Tally.Changed == 0:

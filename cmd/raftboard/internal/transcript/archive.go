@@ -58,6 +58,7 @@ command again with a new name.`,
 }
 
 func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, path string) error {
+	// This ends the hint of the error for a file that exists already.
 	const keep = ", and keep that one: it may hold the only copy of its messages"
 	if err := userfile.Absent(path, keep); err != nil {
 		return err
@@ -112,6 +113,8 @@ func (a *app) saveMessages(ctx context.Context, b *client.Board, q *wirepb.Archi
 			planned.add(row)
 			count++
 		}
-		removals, q.After = append(removals, page.Step), page.Step
+		// A page's Step is the command that removes its messages. It also tells the next read where to go on.
+		removals = append(removals, page.Step)
+		q.After = page.Step
 	}
 }

@@ -60,7 +60,9 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 	if git.Worker, err = a.remote.Me(ctx); err != nil {
 		return nil, err
 	}
-	git.Board, git.Mask, git.ResumeHint = b, a.g.Mask, a.console.Hint("{landing-resume $branch}", git.Name)
+	git.Board = b
+	git.Mask = a.g.Mask
+	git.ResumeHint = a.console.Hint("{landing-resume $branch}", git.Name)
 	git.OwnEnv = a.remote.ConnectionEnv(ctx)
 	git.RedoHint = func(key string) string { return a.console.Hint("{retry-done $key}", key) }
 	git.WhyHint = func(key string) string { return a.console.Hint("{why $key}", key) }
@@ -73,7 +75,8 @@ func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git lan
 	// item's fault, so the branch applies the time limit instead of the board.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
 	git.Pattern, git.MaxAttempts = opts.Pattern, opts.MaxAttempts
-	git.Guard, git.Say, git.Warn = w.runner.Guard, w.display.say, w.display.sayLost
+	git.Guard = w.runner.Guard
+	git.Say, git.Warn = w.display.say, w.display.sayLost
 	git.Draining, git.Aborted = w.claiming.Done(), w.aborted.Done()
 	if w.branch, err = w.openBranch(w.claiming, b, git); err != nil {
 		return err
@@ -113,10 +116,10 @@ func explainStop(err error) error {
 func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, input []byte, env []string, log job.Log) error {
 	files.kind = w.branch.KindOfOutput()
 	// This context outlasts an outage, so the merge can go on. That is safe, because the board refuses it if the lease is
-	// over. Only the command must stop with the lease, and Run sees to that.
+	// over. Only the command must stop with the lease, so the function Run below ties it to the lease again.
 	ctx, stop := files.lease.FinishContext(ctx)
 	defer stop()
-	var ending error
+	var commandErr error
 	err := w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
 		Run: func(ctx context.Context, place land.Place) (done client.Done, err error) {
 			if err := context.Cause(files.lease.Context()); err != nil {
@@ -124,14 +127,14 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 			}
 			ctx, stop := withLease(ctx, files.lease)
 			defer stop()
-			done, ending = w.runIn(ctx, files, argv, input, place, log)
-			return done, ending
+			done, commandErr = w.runIn(ctx, files, argv, input, place, log)
+			return done, commandErr
 		},
 		Kept: files.storeKept,
 		Files: func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error) {
 			// Files is called for work that counts as a success, so forget the command's error. If the command has called
 			// "raftboard complete", the board holds that result as an offer, whose files are uploaded already.
-			ending = nil
+			commandErr = nil
 			if offer != nil {
 				files.checkAttached(offer.Attachments)
 				return offer.Attachments, nil
@@ -139,8 +142,9 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 			done, err := files.store(ctx, client.Done{Result: memo}, nil, false)
 			return done.Attachments, err
 		}})
-	if commandFailed(ending) || errors.Is(err, client.ErrLost) { // the command may have failed its item itself
-		_, err = files.store(w.aborted, client.Done{}, err, commandFailed(ending))
+	// Deal with the output files of a failed attempt. A lost lease may be one too, because the command may have failed its item itself.
+	if commandFailed(commandErr) || errors.Is(err, client.ErrLost) {
+		_, err = files.store(w.aborted, client.Done{}, err, commandFailed(commandErr))
 	}
 	return err
 }

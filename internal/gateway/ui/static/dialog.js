@@ -15,6 +15,7 @@ export function Dialog({ content: first, onClose }) {
     if (busy) return; // the button can be pressed again, because disabling it would take the focus away
     setState({ busy: true });
     try {
+      // `run` returns a message, which ends the dialog, or the content that the dialog shows next.
       const outcome = await run?.(form);
       if (typeof outcome !== "object") {
         dialog.current?.close();

@@ -49,10 +49,13 @@ export const pathLink = (path) => html`<a class="key path" href=${href("locks", 
 /** @param {string} name */
 export const agentLink = (name) => html`<a href=${href("agents", { name })}>${visible(name)}</a>`;
 
-/** @param {string} verb @param {string[]} names @param {(name: string) => unknown} link @param {unknown} [rest] */
-const activity = (verb, names, link, rest) =>
+/**
+ * One line such as "Works on a, b". With a `lead` from countLink, it lists only the first names.
+ * @param {string} verb @param {string[]} names @param {(name: string) => unknown} link @param {unknown} [lead]
+ */
+const activity = (verb, names, link, lead) =>
   names.length > 0 &&
-  html`<span class="clamp">${verb} ${rest}${names.slice(0, rest ? LISTED : undefined).map((name, i) => [i > 0 && ", ", link(name)])}</span>`;
+  html`<span class="clamp">${verb} ${lead}${names.slice(0, lead ? LISTED : undefined).map((name, i) => [i > 0 && ", ", link(name)])}</span>`;
 
 /**
  * Starts a long list with its count, as in "12 items, such as". The count comes first, because the end of the line may be cut off.
