@@ -26,7 +26,7 @@ type lane struct {
 	// unanswered is set for good once a request got no answer. That request may still arrive, and
 	// only the lane's record on the board keeps it from running.
 	unanswered bool
-	crowded    map[string]bool // the boards that have asked the client to free the lane when it closes
+	crowded    map[string]bool // the boards that hold many keys, and have asked the client to free this lane when the client closes
 }
 
 // lanes hands out the idempotency keys of one Client.
@@ -59,7 +59,8 @@ func (c *Client) ReserveKey() (key string, release func()) {
 	}
 	l.counter++
 	digits := strconv.FormatUint(l.counter, 16)
-	return l.name + strings.Repeat("0", counterDigits-len(digits)) + digits, sync.OnceFunc(func() {
+	key = l.name + strings.Repeat("0", counterDigits-len(digits)) + digits
+	return key, sync.OnceFunc(func() {
 		ls.mu.Lock()
 		defer ls.mu.Unlock()
 		ls.free = append(ls.free, l)
@@ -100,13 +101,14 @@ func (ls *lanes) record(cmd *boardpb.Command, res *boardpb.Result, lost bool) {
 	lost = lost || res.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
 	key := cmd.GetIdempotencyKey()
 	// There is something to note only if the outcome is unknown, or if the board asks for the lane to be freed.
-	if len(key) < counterDigits || !lost && !res.GetForgetLane() {
+	hasNews := lost || res.GetForgetLane()
+	if !hasNews || len(key) < counterDigits {
 		return
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	switch l := ls.byName[key[:len(key)-counterDigits]]; {
-	case l == nil:
+	case l == nil: // the caller has chosen the key
 	case lost:
 		l.unanswered = true
 	default:

@@ -12,7 +12,8 @@ import (
 // board, and the others wait to take its place. The board may also pass over a worker or a slot: it then has ready items but leaves
 // them to others, for example after failures, and says when to ask again.
 
-// next claims the next item or batch, and waits if no item is ready. holding is the parent of the leases' contexts.
+// next claims the next item or batch, and waits if no item is ready. holding is the parent of the leases' contexts, and loop is the
+// slot's session on the board. w.first and w.waiting are turns, which one slot has at a time: a send takes one, and give returns it.
 func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 	// Only one slot claims at first. Its answer shows how large the items are, and so how many claims the link can carry.
 	if !concurrent.Closed(w.started) {
@@ -25,14 +26,16 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 		}
 	}
 	// A slot that waits on the board is granted one item, and then claims more to fill its batch. A claim in between would split
-	// that batch. So if another slot is waiting, a batch worker's slot yields: it skips its first claim.
-	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
+	// that batch. So if another slot is waiting, a batch worker's slot skips the claim in the first round.
+	skipsClaim := w.wanted() > 1 && len(w.waiting) > 0
+	for ; w.claiming.Err() == nil; skipsClaim = false {
 		var pause claimPause
-		if !yields {
+		if !skipsClaim {
 			// If the worker stops, a claim that is under way still waits a little for its answer. Otherwise its item would lose an
 			// attempt.
 			ctx, cancel := outlast(w.claiming, partingTime)
-			leases, passed, err := w.claim(ctx, holding, loop, 0)
+			const noWait = 0
+			leases, passed, err := w.claim(ctx, holding, loop, noWait)
 			cancel()
 			if err != nil {
 				return nil, err
@@ -82,13 +85,15 @@ func (w *worker) waitForItems(holding context.Context, loop *Loop, pause claimPa
 			}
 		}
 		asked, waited := time.Now(), false
-		leases, pause, err = w.claim(WithOnWait(w.claiming, func(res *boardpb.Result) {
+		ctx := WithOnWait(w.claiming, func(res *boardpb.Result) {
 			waited = true
 			awaitedIn(w.claiming).begin(res)
-		}), holding, loop, itemWait)
+		})
+		leases, pause, err = w.claim(ctx, holding, loop, itemWait)
 		switch {
 		// Only this slot is passed over. It returns, so that another slot can wait in its place.
 		case pause.ofSlot:
+		// The whole worker is passed over, so this slot pauses and asks again.
 		case !pause.until.IsZero():
 			continue
 		case len(leases) == 0 && err == nil:
@@ -108,7 +113,8 @@ const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	op := w.claimOp()
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
-	// With a time limit, the refusal stands, because that needs the same feature level and has no fallback.
+	// If the cluster is too old for a limit on attempts, note that and claim again, which leaves the limit out. That cannot help a
+	// claim with a time limit, which needs the same feature level and has no fallback.
 	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) {
 		w.features.noteMissing(featureAttemptLimit)
 		return w.claim(ctx, holding, loop, wait)
@@ -127,8 +133,8 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 	if slowedDown && !w.backsOff.Swap(true) {
 		w.report(explained{res.Message, &Error{Result: res}})
 	}
-	wait = min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause)
-	return nil, claimPause{time.Now().Add(wait), slotPaused || res.Field == boardpb.FieldLeftToOtherSlots}, nil
+	length := min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause)
+	return nil, claimPause{until: time.Now().Add(length), ofSlot: slotPaused || res.Field == boardpb.FieldLeftToOtherSlots}, nil
 }
 
 // burstFanOut is how many idle slots a slot wakes when it finds an item without waiting. A burst of items thus fills all slots in a

@@ -33,7 +33,7 @@ func (b *Board) Report(ctx context.Context, attempts ...*boardpb.AttemptReport) 
 // logPollInterval is how often FollowLogs asks. Output makes no events, so there is nothing to watch.
 const logPollInterval = 300 * time.Millisecond
 
-// FollowLogs calls the function each a few times a second, and passes it the new output, which may be empty. It goes on through
+// FollowLogs polls a few times a second, and passes the new output, which may be empty, to the callback. It goes on through
 // outages and later attempts until the item is done, parked or cancelled. If q names an attempt, it follows only that one.
 // It returns ErrNotFound if the item is removed meanwhile.
 func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*wirepb.LogsAnswer) error) error {
@@ -45,9 +45,9 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 		if err != nil && (!answered || !survivable(err)) {
 			return err
 		}
-		awaitedFirstAttempt := answered && q.Generation == 0
-		// The item had no attempt at the last read, and now has several. They are listed newest first, so start at the last.
-		if err == nil && awaitedFirstAttempt && len(got.Attempts) > 1 {
+		hadNoAttempt := answered && q.Generation == 0
+		// The item had no attempt at the previous read, and now has several. Start at the oldest, which is listed last.
+		if err == nil && hadNoAttempt && len(got.Attempts) > 1 {
 			q.Generation = got.Attempts[len(got.Attempts)-1].Generation
 			continue
 		}
@@ -55,13 +55,16 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 			if err := each(got); err != nil {
 				return err
 			}
-			q.Attempt, q.Generation, q.FromStdout, q.FromStderr = 0, got.Generation, got.NextStdout, got.NextStderr
+			// The next read names this attempt by its generation, and goes on where this output ends.
+			q.Attempt, q.Generation = 0, got.Generation
+			q.FromStdout, q.FromStderr = got.NextStdout, got.NextStderr
 			switch next := generationAfter(got); {
 			case got.More: // this attempt has more output, so the next read stays with it
 			case onlyOne || next == 0 && hasEnded(got.Status): // the caller wants no further attempt, or none will come
 				return nil
 			case next > 0:
-				q.Generation, q.FromStdout, q.FromStderr = next, 0, 0
+				q.Generation = next
+				q.FromStdout, q.FromStderr = 0, 0
 				continue
 			}
 		}

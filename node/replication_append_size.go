@@ -22,16 +22,19 @@ func (n *Node) fillAppend(req *raft.AppendEntriesRequest, upTo int) {
 	if !n.opened.Load() {
 		return
 	}
-	entries, size, last := req.Entries, appendBytes(req), n.raft.LastIndex()
+	entries := req.Entries
+	size := appendBytes(req)
+	last := n.raft.LastIndex()
 	for next := entries[len(entries)-1].Index + 1; next <= last && len(entries) < maxFilledEntries; next++ {
 		entry := new(raft.Log)
 		if size >= upTo || n.cachedLog.GetLog(next, entry) != nil {
 			break
 		}
-		entries, size = append(entries, entry), size+len(entry.Data)
+		entries = append(entries, entry)
+		size += len(entry.Data)
 	}
-	// If the term has not risen, the added entries are this leader's own, because another leader's entries get into this log only
-	// after it has.
+	// Another leader's entries get into this log only after the term has risen. So if the term is still that of the request, all
+	// added entries come from this leader's log.
 	if n.raft.CurrentTerm() == req.Term {
 		req.Entries = entries
 	}
@@ -42,7 +45,8 @@ func (g *guardedTransport) fillFor(id raft.ServerID, req *raft.AppendEntriesRequ
 	if g.fill == nil || len(req.Entries) < maxAppendEntries {
 		return
 	}
-	if c, _ := g.contact(id); c.term == req.Term && c.log > 0 {
+	c, _ := g.contact(id)
+	if isMatchFound := c.term == req.Term && c.log > 0; isMatchFound {
 		g.fill(req, max(c.fillTo, leastFilledBytes))
 	}
 }

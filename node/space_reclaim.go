@@ -56,7 +56,7 @@ func (n *Node) isTight() bool {
 	return known && n.stores.raftDir != "" && free < required+required/2
 }
 
-// passingBytes is the space that the unfinished and the older snapshots take. A node that is short of space soon gets it back.
+// passingBytes is the space that the unfinished and the older snapshots take. A node that is short of space soon frees these bytes.
 func (n *Node) passingBytes() uint64 {
 	if n.stores.raftDir == "" {
 		return 0
@@ -74,12 +74,14 @@ func (n *Node) passingBytes() uint64 {
 
 // makeRoomForSnapshot tells whether a snapshot of about this size fits. One that filled the volume would end the node.
 func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
-	needed := bytes + bytes/fitShare + min(bytes+roomCheckBytes, abandonBelow)
+	// The margin is for roomToGoOn, which gives a snapshot up when little space is left. A small snapshot needs less of it.
+	margin := min(bytes+roomCheckBytes, abandonBelow)
+	needed := bytes + bytes/fitShare + margin
 	free, _, known := n.Space()
 	if !known || free >= needed {
 		return true
 	}
-	if free+reserveBytes >= needed {
+	if free+reserveBytes >= needed { // the reserve is a file that only holds space for such a case
 		n.dropReserve()
 	}
 	free, _, _ = n.Space()
@@ -101,7 +103,8 @@ func (n *Node) roomToGoOn() error {
 
 // giveUpSpares frees all that a tight node can do without.
 func (n *Node) giveUpSpares() error {
-	err := n.cutLogBefore(n.keepOneSnapshot())
+	oldestSnapshot := n.keepOneSnapshot()
+	err := n.cutLogBefore(oldestSnapshot)
 	// Until the log is replayed, the file of large values may need all blocks that it had before the restart.
 	isReplayed := n.Replaying() == nil
 	if n.stores.Values != nil && isReplayed {
@@ -136,7 +139,8 @@ func (n *Node) keepOneSnapshot() uint64 {
 	newest := kept[0]
 	isRecheckDue := n.space.damage != nil && time.Since(n.space.checkedAt) >= recheckAfter
 	if n.space.checked != newest.ID || isRecheckDue { // the check when it was written may be weeks old
-		n.space.checked, n.space.damage = newest.ID, n.cuts.verify(newest.ID)
+		n.space.damage = n.cuts.verify(newest.ID)
+		n.space.checked = newest.ID
 		n.space.checkedAt = time.Now()
 		if n.space.damage != nil {
 			n.log.Warn("the newest snapshot cannot be read back, so the older ones stay", "snapshot", newest.ID, "error", n.space.damage)
@@ -214,11 +218,12 @@ func (n *Node) relieveFullVolume() {
 	if n.stores.raftDir == "" {
 		return
 	}
-	_, noReserve := os.Stat(n.stores.reservePath())
+	_, err := os.Stat(n.stores.reservePath())
+	hadReserve := err == nil
 	n.dropReserve()
 	// Until a snapshot has loaded, the node may need an older one. So before then, older snapshots are removed only if the reserve
 	// file was already gone.
-	if noReserve != nil || n.fsm.Applied() > 0 {
+	if !hadReserve || n.fsm.Applied() > 0 {
 		n.keepOneSnapshot()
 	}
 }

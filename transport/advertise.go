@@ -34,8 +34,9 @@ func dialable(addr string) bool {
 	if err != nil || port == "" || wire.Wildcard(addr) {
 		return false
 	}
-	_, notIP := netip.ParseAddr(host)
-	return notIP == nil || !strings.ContainsAny(host, ":/, ")
+	_, err = netip.ParseAddr(host)
+	isIP := err == nil
+	return isIP || !strings.ContainsAny(host, ":/, ")
 }
 
 // warnOfLocalRaftPort warns if --raft-addr seems to have been forgotten. The nodes would then form a cluster over their gRPC

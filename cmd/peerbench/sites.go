@@ -58,16 +58,17 @@ func inNewNamespace() *syscall.SysProcAttr {
 // farSites makes three network namespaces, one for each node, with a round-trip time of rtt between them. They last as long as this
 // process. The benchmark's callers reach each node without delay, as if they ran beside whichever node leads.
 func farSites(rtt time.Duration) (site, error) {
-	const callers = 3 // the nodes are the hosts 0 to 2, and the callers run on host 3
+	const nodeCount = 3           // the nodes are the hosts 0 to 2
+	const callersHost = nodeCount // the callers run in this process, which is host 3
 	network := wan.New(func(from, to int) wan.Shape {
-		if from == callers || to == callers {
+		if from == callersHost || to == callersHost {
 			return wan.Shape{}
 		}
 		return wan.Shape{Delay: rtt / 2}
 	})
 	var pids []int
-	for range callers {
-		holder := exec.Command("sleep", "infinity")
+	for range nodeCount {
+		holder := exec.Command("sleep", "infinity") // a namespace lasts only while a process is in it
 		holder.SysProcAttr = inNewNamespace()
 		if err := holder.Start(); err != nil {
 			return nil, err

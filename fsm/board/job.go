@@ -33,7 +33,7 @@ func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 		// Use up this entry's work budget, so that no cancel of many items begins in it. A fork copies its source as this
 		// entry leaves it, and must not copy a cancel that is half done.
 		s.Budget().Spend(s.Budget().Whole())
-	} else if j.Command != c {
+	} else if isAnotherJob := j.Command != c; isAnotherJob {
 		return behindJob(j.Command)
 	}
 	return stillRunning(c)
@@ -42,10 +42,11 @@ func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 // buildAsJob starts a job that builds a board in a scratch state. The command runs a second time when the job finishes, so
 // its checks hold then too. That second call moves the finished board into the real state.
 func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result {
-	if s.Job().GetCommand() != c {
+	// Only the second call gets the very command that the job has stored.
+	if isFirstCall := s.Job().GetCommand() != c; isFirstCall {
 		return runAsJob(s, c)
 	}
-	// Do whatever is left of the build. Nothing is left on a node that has applied all the ticks, which drive the job.
+	// Do all the steps of the build that are left. The ticks in the log drive the job, so a node that has applied them all has none left.
 	scratch, r := s.Prepare(math.MaxUint64, builder(c))
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r

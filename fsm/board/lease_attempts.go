@@ -20,9 +20,11 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	if !x.AtLevel(state.Level3) {
 		return
 	}
+	// The claim is either a ClaimNext, or the Next of a Complete. The getters of the other kind return 0.
 	c := x.Command()
 	l.MaxAttempts = max(c.GetClaimNext().GetMaxAttempts(), c.GetComplete().GetNext().GetMaxAttempts())
 	if takesNext := c.GetClaimNext() != nil || c.GetComplete() != nil; takesNext && l.MaxAttempts == 0 {
+		// The claim sets no limit, but a worker with --retry-for has a default one.
 		l.MaxAttempts = attempts.ClaimLimit(x.Loop(l.Loop), 0)
 	}
 	l.TimeLimitMs = max(c.GetClaimNext().GetTimeLimitMs(), c.GetComplete().GetNext().GetTimeLimitMs())
@@ -35,13 +37,13 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	}
 }
 
-// limitAttempts is for a claim of a named key. It gives the claim's limits to the lease that r grants or renews. A renewal
-// without a limit keeps the lease's limit, because a holder confirms a grant with just such a renewal. No renewal extends a
-// time limit.
+// limitAttempts is for a claim of a named key. It gives the claim's limits to the lease that r grants or renews. A holder confirms
+// a grant by a renewal that has no limit on attempts, so such a renewal keeps the lease's limit. No renewal extends a time limit.
 func limitAttempts(x *state.Txn, r *boardpb.Result, o *boardpb.Claim) *boardpb.Result {
 	if limitsAttempt(o) && r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		l := x.CloneLease(x.Lease(r.Key))
-		l.MaxAttempts, l.TimeLimitMs = cmp.Or(o.MaxAttempts, l.MaxAttempts), cmp.Or(l.TimeLimitMs, o.TimeLimitMs)
+		l.MaxAttempts = cmp.Or(o.MaxAttempts, l.MaxAttempts) // the claim's limit wins
+		l.TimeLimitMs = cmp.Or(l.TimeLimitMs, o.TimeLimitMs) // the lease's limit wins
 		x.PutLease(l)
 		describeAttempt(x, r, l)
 	}
@@ -101,16 +103,19 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 	reason := leaseinfo.RetryAfter + span(ms)
 	// If the loop (the session) belongs to a worker, that worker rests, and the item need not wait out the pause itself.
 	if o.PauseWorkerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), o.PauseWorkerMs) {
-		ms, reason = o.RetryAfterMs, leaseinfo.WorkerRests+span(o.PauseWorkerMs)
+		ms = o.RetryAfterMs
+		reason = leaseinfo.WorkerRests + span(o.PauseWorkerMs)
 	}
 	if l.Attempts > 0 {
 		l = refunded(x, l)
 	}
 	// An item lists only a few attempts. Many postponements in a row must not push the failures and the partial work of real
-	// attempts out of that list. Where addAttempt does not see to that, drop an earlier postponement here. Prefer one with
-	// the same reason, because one with another reason may have the log of the job.
+	// attempts out of that list. From level 6 on, addAttempt prevents that for posted items. Otherwise drop an earlier postponement
+	// here. Prefer one with the same reason, because one with another reason may have the log of the job.
 	if !choosesAttempts(x, l) {
-		l = withoutPostponement(x, withoutPostponement(x, l, o.Reason), "")
+		const anyReason = ""
+		l = withoutPostponement(x, l, o.Reason)
+		l = withoutPostponement(x, l, anyReason) // does nothing if the first call has made room
 	}
 	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, Because(reason, o.Reason)))
 	if next.State == free {
@@ -128,7 +133,9 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 // whose reason ends with the given text.
 func withoutPostponement(x *state.Txn, l *boardpb.Lease, reason string) *boardpb.Lease {
 	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
-		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs)+len(p.OutdatedRefs) == 0 && strings.HasSuffix(p.Reason, reason) {
+		p := l.Previous[i]
+		hasPartialWork := len(p.PartialRefs)+len(p.OutdatedRefs) > 0
+		if p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && !hasPartialWork && strings.HasSuffix(p.Reason, reason) {
 			l = x.CloneLease(l)
 			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
 		}
@@ -153,6 +160,7 @@ func isUnconfirmed(l *boardpb.Lease) bool {
 // refunded returns a copy of a held lease whose grant does not count, and so cannot be the last attempt.
 func refunded(x *state.Txn, l *boardpb.Lease) *boardpb.Lease {
 	l = x.CloneLease(l)
-	l.Attempts, l.MaxAttempts = l.Attempts-1, 0
+	l.Attempts--
+	l.MaxAttempts = 0
 	return l
 }

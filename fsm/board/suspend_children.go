@@ -12,7 +12,8 @@ import (
 // A job that waits runs from the top after each wait, and so posts its children again. A job may also start afresh, without its
 // saved steps, and then finds the children of its earlier start on the board. This file decides what such posts do when their
 // keys are in use. For each child that the job has posted since it last started afresh, the board keeps a "mark"
-// (boardpb.Awaited) with a checksum of what was posted.
+// (boardpb.Awaited) with a checksum of what was posted. A mark belongs to no wait, so x.Awaited finds it under the wait name "".
+// In an Enqueue that a job sends, Fence names the job's own item, the parent.
 
 // constant: the operation repeat_children, with which a later run of a job says that it still posts these children. It takes no
 // rev and leaves no event.
@@ -75,7 +76,7 @@ func sumOfChild(item *boardpb.Item) []byte {
 	slices.Sort(files)
 	assignee := item.Assignee
 	if item.Question {
-		assignee += leaseinfo.NoWorker
+		assignee += leaseinfo.NoWorker // so that a question and a plain item for the same assignee have different sums
 	}
 	return sumOfTexts(append([]string{string(item.Value), assignee}, files...)...)
 }
@@ -110,6 +111,7 @@ func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 		return false
 	}
 	parent := parentOf(x, write{})
+	// Only a job that has waits or children has a JobWait without a name.
 	if parent == nil || x.JobWait(parent.Key, "") == nil || x.HasSeenEndOf(parent, item.Key) {
 		return false
 	}
@@ -169,6 +171,7 @@ func mayRedoChild(x *state.Txn, parent, child *boardpb.Lease) bool {
 func isInputOf(job, item *boardpb.Lease) bool {
 	covers := func(entry string) bool {
 		p, _ := state.ParsePattern(entry)
+		// A pattern counts only for the items that were posted before the job.
 		return p.Match(item.Key) && (p.Literal() || item.PostedPos < job.PostedPos)
 	}
 	return slices.Contains(job.Needs, item.Key) || slices.ContainsFunc(job.After, covers)
@@ -218,7 +221,8 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	next.Priority, next.After = item.Priority, item.After
 	next.Assignee, next.Question = item.Assignee, item.Question
 	x.ForgetSteps(next)
-	next.Attempts, next.Rev = 0, x.Rev()
+	next.Attempts = 0
+	next.Rev = x.Rev()
 	x.PutLease(next)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_EDIT, Surface: leaseSurface, Key: item.Key, Generation: next.Generation,
 		To: item.Assignee, Reason: noteOfRedoneChild})
@@ -261,7 +265,8 @@ const mixedScan = 20_000
 // stands only for the job's own children. In After it stands for all items that match, so tomorrow's run of the job would also
 // get today's results. The post is refused on the first day already, while somebody is watching.
 func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, followers []*boardpb.Item) *boardpb.Result {
-	left, isChecked := mixedScan, map[string]bool{}
+	left := mixedScan
+	isChecked := map[string]bool{}
 	for _, follower := range followers {
 		for _, entry := range follower.After {
 			p, _ := state.ParsePattern(entry)
@@ -270,6 +275,7 @@ func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, followers []*boardpb.
 			}
 			isChecked[entry] = true
 			isInput := func(key string) bool { return key != follower.Key && key != o.Fence.Key && p.Match(key) }
+			// Look for a matching child on the board, and then among the items of this command.
 			child, scanned := x.FirstChild(p.Prefix(), left, isInput)
 			if at := slices.IndexFunc(o.Items, func(item *boardpb.Item) bool { return isInput(item.Key) }); at >= 0 {
 				child = o.Items[at].Key

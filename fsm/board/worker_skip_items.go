@@ -12,11 +12,13 @@ import (
 func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pattern, spaces []*state.Space) *boardpb.Result {
 	first := x.Lease(key)
 	hasHistory := x.HasAttemptRecords() || first.GetRetries() != nil
+	// Without a history of attempts, or for a caller that is no worker, there is nothing to choose.
 	if !hasHistory || x.Loop(x.Command().Loop).GetProcess().GetWorkerId() == "" {
 		return grant(x, x.Space(key), key, first, o.DurationMs)
 	}
 	c := attempts.Choose(x, attempts.Claim{Op: o, First: key, Pattern: p, Spaces: spaces, Claimant: claimant(x)})
-	// The worker gets no item. Got carries how long it should pause, because the board stores Got to answer a retry.
+	// The worker gets no item. The field Got carries its pause, because Got is among the fields that the board stores to answer a
+	// repeated command. explainPassedOver copies it to RetryAfterMs.
 	if c.Key == "" {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Pattern, Field: c.Why, Got: uint64(c.PauseMs)}
 	}
@@ -27,7 +29,7 @@ func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pat
 	return r
 }
 
-// explainPassedOver words such an answer. A slot is one of the places in which a worker runs jobs side by side.
+// explainPassedOver adds the message and the hint to an answer that gives a worker no item. A slot runs one job of a worker at a time.
 func explainPassedOver(r *boardpb.Result) {
 	r.RetryAfterMs = int64(r.Got)
 	r.Message, r.Hint = "the ready items of "+r.Key+" wait for a worker that has not failed them", "claim again in "+span(r.RetryAfterMs)
@@ -37,7 +39,8 @@ func explainPassedOver(r *boardpb.Result) {
 	case boardpb.FieldLeftToOtherSlots:
 		r.Message = "the last job of this slot has failed, so the ready items of " + r.Key + " wait for another slot"
 	case boardpb.FieldSlotPaused:
-		r.Message = "several new items have failed in a row, so this slot takes the next of them in " + span((r.RetryAfterMs+999)/1000*1000) +
+		roundedUpMs := (r.RetryAfterMs + 999) / 1000 * 1000
+		r.Message = "several new items have failed in a row, so this slot takes the next of them in " + span(roundedUpMs) +
 			"; its pauses end when one succeeds or you restart the worker"
 	case boardpb.FieldRidingOut:
 		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends; the dashboard says when that is; " +

@@ -73,7 +73,7 @@ type olderBackup struct {
 	view    *View
 	source  Backup
 	level   uint32
-	level3  *fieldFilter
+	level3  *fieldFilter // each filter removes the fields that its level has introduced
 	level4  *fieldFilter
 	level5  *fieldFilter
 	level6  *fieldFilter
@@ -174,9 +174,12 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 			return nil, nil
 		}
 	}
-	feature, converted := level3Feature(r), stripLevel3(b.level3, b.convertItems(r))
+	// feature names what the record uses that the older level cannot hold, or is "".
+	feature := level3Feature(r)
+	converted := stripLevel3(b.level3, b.convertItems(r))
 	if converted != nil && b.level < Level2 {
-		feature, converted = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted)), stripLevel2(converted)
+		feature = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted))
+		converted = stripLevel2(converted)
 	}
 	if feature != "" {
 		return nil, fmt.Errorf("board %s uses %s", r.Board, feature)

@@ -16,8 +16,12 @@ import (
 // start, and so on. A range includes its start but not its end, and the last range may have no end.
 func hasStaleCount(f *boardpb.FollowUp, dependent string) bool {
 	i, found := slices.BinarySearch(f.GetEdges(), dependent)
-	// The key is in a range if it equals a start (an even index), or would be inserted before an end (an odd index).
-	return found == (i%2 == 0)
+	isAtStart := i%2 == 0 // the starts have the even indexes
+	if found {
+		return isAtStart
+	}
+	// The key lies just before edge i, so it is within a range if that edge is an end.
+	return !isAtStart
 }
 
 // postponesUnmet runs when an item has become done, or no longer done. If this commit cannot afford to update its
@@ -39,11 +43,13 @@ func (x *Txn) postponesUnmet(l *boardpb.Lease) bool {
 	return true
 }
 
+// advanceUnmet corrects the dependents in the first range of f.Edges, as many as this commit can change.
 func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	need, edges := x.Lease(f.Key), slices.Clone(f.Edges)
 	x.s.budget.Spend(budget.Read)
 	if len(edges) > 0 {
 		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
+		// The range's start moves on to the first dependent that was not corrected, or becomes "" if no dependent is left.
 		edges[0] = x.walkKeys(&x.b.neededBy.pairs, f.Key, edges[0], func(key string) bool {
 			if !inRange(key) || !changed.takes(key) {
 				return false
@@ -53,7 +59,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 			}
 			return true
 		})
-		if !inRange(edges[0]) {
+		if !inRange(edges[0]) { // the range is finished, so drop its start and its end
 			edges = edges[min(2, len(edges)):]
 		}
 	}
@@ -104,7 +110,8 @@ func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
 			return false
 		}
 		l := changed.of(key)
-		// An item records only one lost need. Another may take its place if the recorded one is a prerequisite again.
+		// An item records only one lost need, as its index in Needs plus 1. Another may take its place if the recorded one is a
+		// prerequisite again.
 		mayRecord := l.LostNeed == 0 || IsPrerequisite(x.Lease(l.Needs[l.LostNeed-1]), l)
 		// The dependent got its needs while the removed item existed, so it did not mean another item with the same key.
 		neededThisItem := f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos

@@ -89,10 +89,12 @@ func (m *patternMap[V]) remove(p Pattern) {
 	m.count(ends, -1)
 }
 
+// count updates m.lengths for a pattern that was added (n is +1) or removed (n is -1).
 func (m *patternMap[V]) count(ends patternEnds, n int) {
 	i := slices.IndexFunc(m.lengths, func(l endLengths) bool { return l.prefix == len(ends.prefix) && l.suffix == len(ends.suffix) })
 	if i < 0 {
-		i, m.lengths = len(m.lengths), append(m.lengths, endLengths{prefix: len(ends.prefix), suffix: len(ends.suffix)})
+		i = len(m.lengths)
+		m.lengths = append(m.lengths, endLengths{prefix: len(ends.prefix), suffix: len(ends.suffix)})
 	}
 	m.lengths[i].hashBits[ends.hashByte()/64] |= 1 << (ends.hashByte() % 64)
 	m.lengths[i].patterns += n

@@ -5,8 +5,11 @@ import "strings"
 // Desks calls each for every desk (a channel of messages) that has a message, in the order of their names. It lists only the
 // names that sort after the argument "after".
 func (b *Board) Desks(after string, each func(desk string) bool) {
-	for found := treesOf(b).said != nil; found; {
-		found = false
+	if treesOf(b).said == nil { // the index of messages
+		return
+	}
+	for {
+		found := false
 		// The index has a key "d" + desk + NUL + number for each message. The byte 1 sorts after NUL, so this skips all messages
 		// of the previous desk.
 		treesOf(b).said.Ascend("d"+after+"\x01", func(place string) bool {
@@ -15,6 +18,9 @@ func (b *Board) Desks(after string, each func(desk string) bool) {
 			}
 			return false
 		})
-		found = found && each(after)
+		// If a desk was found, after now holds its name.
+		if !found || !each(after) {
+			return
+		}
 	}
 }

@@ -28,7 +28,8 @@ func (x *Txn) matchesRemoved(p Pattern) bool {
 // CountRemovedItem counts an item that this Txn has removed, by retention or else by a purge. If the item is to count as a first
 // match (isMatch), its group gets the time at which the item ended.
 func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
-	one, isMatch := removedKeyGroup(l.Key), byRetention && l.Posted && x.AtLevel(Level4)
+	one := removedKeyGroup(l.Key) // a group of this item alone, which countRemoved adds to the board's groups
+	isMatch := byRetention && l.Posted && x.AtLevel(Level4)
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
 		// An item that matches a pattern in its own After does not count. Otherwise it would be its own first match when it is
@@ -43,6 +44,7 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 			isMatch = !p.Match(l.Key)
 		}
 	}
+	// The time is at least 1, because 0 says that the group is no match.
 	if isMatch && l.Cancelled {
 		one.CancelledWallMs = max(1, l.EndedWallMs)
 	} else if isMatch {
@@ -65,28 +67,35 @@ func (x *Txn) endRunsOf(l *boardpb.Lease) {
 	}
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
-		x.EndRun(p, l.EndedWallMs, true)
+		const alsoDone = true
+		x.EndRun(p, l.EndedWallMs, alsoDone)
 		old, _ := lookup(x, removedTable, removedKey)
-		ended, runs := &boardpb.EndedRun{Pattern: strings.Clone(entry), Rev: l.Rev}, slices.Clone(old.GetRuns())
+		ended := &boardpb.EndedRun{Pattern: strings.Clone(entry), Rev: l.Rev}
+		runs := slices.Clone(old.GetRuns())
 		if i := slices.IndexFunc(runs, func(run *boardpb.EndedRun) bool { return run.Pattern == entry }); i >= 0 {
 			ended.Rev = max(ended.Rev, runs[i].Rev)
 			runs = slices.Delete(runs, i, i+1)
 		}
-		removedTable.put(x, removedKey, &boardpb.Removed{Groups: old.GetGroups(), Incomplete: old.GetIncomplete() || old == nil && x.head.forgottenRev > 0,
-			Runs: append(runs[max(0, len(runs)+1-maxEndedRuns):], ended)}, false)
+		runs = append(runs[max(0, len(runs)+1-maxEndedRuns):], ended) // the oldest run makes room if the list is full
+		// The counts are incomplete if the board had forgotten keys before it had this record.
+		incomplete := old.GetIncomplete() || old == nil && x.head.forgottenRev > 0
+		const drop = false
+		removedTable.put(x, removedKey, &boardpb.Removed{Groups: old.GetGroups(), Incomplete: incomplete, Runs: runs}, drop)
 	})
 }
 
 // EndRun stops removed items of a pattern from counting as a first match, if they had ended by the time byWallMs. It always does
-// so for cancelled items, and for done items only if the flag done is set. If the pattern matches only a part of a group, the
+// so for cancelled items, and for done items only if alsoDone is set. If the pattern matches only a part of a group, the
 // whole group stops counting. That is the safer mistake: an item that waits in vain is reported, but one that runs too early is
 // not.
-func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
+func (x *Txn) EndRun(p Pattern, byWallMs int64, alsoDone bool) {
 	removed, _ := lookup(x, removedTable, removedKey)
 	over := func(wallMs int64) bool { return wallMs != 0 && wallMs <= max(1, byWallMs) }
 	for i, g := range removed.GetGroups() {
-		doneOver, cancelledOver := done && over(g.DoneWallMs), over(g.CancelledWallMs)
-		if !doneOver && !cancelledOver || !p.Overlaps(groupPattern(g)) {
+		doneOver := alsoDone && over(g.DoneWallMs)
+		cancelledOver := over(g.CancelledWallMs)
+		isAffected := (doneOver || cancelledOver) && p.Overlaps(groupPattern(g))
+		if !isAffected {
 			continue
 		}
 		g = proto.CloneOf(g)
@@ -98,6 +107,7 @@ func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
 		}
 		removed = &boardpb.Removed{Groups: slices.Clone(removed.Groups), Incomplete: removed.Incomplete, Runs: removed.Runs}
 		removed.Groups[i] = g
-		removedTable.put(x, removedKey, removed, false)
+		const drop = false
+		removedTable.put(x, removedKey, removed, drop)
 	}
 }

@@ -72,8 +72,11 @@ func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 // daySeries returns the series of a key, with a row for the present minute, for a commit to change.
 func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 	// The series is named after the key's first two directories, or its only one: a/b/c gives a/b/, a/b gives a/, and a gives "".
+	// first and second are the lengths of those directories with their slashes, or 0 where the key has none.
 	first := strings.IndexByte(key, '/') + 1
-	name, last := key[:first+strings.IndexByte(key[first:], '/')+1], &x.s.lastSeries
+	second := strings.IndexByte(key[first:], '/') + 1
+	name := key[:first+second]
+	last := &x.s.lastSeries
 	isOfThisEntry := last.at == x.s.applied && last.wallMs == x.Wall()
 	if last.b != x.b || last.name != name || !isOfThisEntry {
 		return x.findSeries(key, name, first)
@@ -93,7 +96,8 @@ type openSeries struct {
 // findSeries is daySeries without the cache. It makes the series called name if there is room, and otherwise uses the shared
 // series. first is the length of the key's first segment with its slash.
 func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
-	t, minute, rest := usageTable.on(x.b), dayhistory.MinuteOf(x.Wall()), "**"
+	t := usageTable.on(x.b)
+	minute := dayhistory.MinuteOf(x.Wall())
 	old, found := t.get(name)
 	if !found || name == "" {
 		shared, _ := t.get(sharedSeries)
@@ -108,13 +112,15 @@ func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 		old, _ = t.get(name)
 	}
 	if old == nil {
-		prefix := name
+		// The series is new. Its own Pattern says which keys it counts, while the Pattern of its Usage record is only its name.
+		prefix, stars := name, "**"
 		if name == sharedSeries {
 			prefix = key[:first]
-		} else if len(name) == first {
-			rest = "*"
+		} else if len(name) == first { // the keys that lie deeper have other series
+			stars = "*"
 		}
-		old = &boardpb.Usage{Pattern: strings.Clone(name), Day: &boardpb.DaySeries{Pattern: prefix + rest, SinceWallMs: x.Wall(), Newest: []int64{minute}}}
+		series := &boardpb.DaySeries{Pattern: prefix + stars, SinceWallMs: x.Wall(), Newest: []int64{minute}}
+		old = &boardpb.Usage{Pattern: strings.Clone(name), Day: series}
 		x.b.day.add(old, +1)
 	}
 	d := x.changeSeries(old)
@@ -134,14 +140,16 @@ func (x *Txn) findSeries(key, name string, first int) *boardpb.DaySeries {
 func (x *Txn) changeSeries(old *boardpb.Usage) *boardpb.DaySeries {
 	u := changeInPlace(x, x.s.applied, usageTable, old.Pattern, &x.s.unhashedUsage)
 	x.b.unpublished |= 1 << usageTable.position
-	if u != old {
-		d := new(struct {
+	if isFirstChange := u != old; isFirstChange {
+		d := new(struct { // the series and its row share one allocation
 			boardpb.DaySeries
 			row dayhistory.Row
 		})
 		copy(d.row[:], old.Day.Newest)
 		d.Pattern, d.SinceWallMs, d.BeganWallMs, d.EndedWallMs = old.Day.Pattern, old.Day.SinceWallMs, old.Day.BeganWallMs, old.Day.EndedWallMs
-		u.Pattern, u.Day, d.Newest = old.Pattern, &d.DaySeries, d.row[:]
+		d.Newest = d.row[:]
+		u.Pattern = old.Pattern
+		u.Day = &d.DaySeries
 	}
 	return u.Day
 }
@@ -156,7 +164,8 @@ func (x *Txn) beginMinute(name string, d *boardpb.DaySeries, minute int64) {
 	x.b.day.add(old, -1)
 	x.b.day.add(u, +1)
 	clear(d.Newest)
-	d.Newest[dayhistory.Minute], d.SinceWallMs = minute, min(d.SinceWallMs, x.Wall())
+	d.Newest[dayhistory.Minute] = minute
+	d.SinceWallMs = min(d.SinceWallMs, x.Wall()) // the clock may have been set back
 
 	next := ""
 	leaseTable.on(x.b).index.Ascend(name, func(key string, _ *Record[storedLease]) bool { next = key; return false })
@@ -167,7 +176,8 @@ func (x *Txn) beginMinute(name string, d *boardpb.DaySeries, minute int64) {
 
 // dropIdleSeries makes room, if there is none, by dropping the series that have no row in the last day.
 func (x *Txn) dropIdleSeries(minute int64) {
-	t, idle := usageTable.on(x.b), []string(nil)
+	t := usageTable.on(x.b)
+	var idle []string
 	t.index.Scan(func(name string, r *Record[*boardpb.Usage]) bool {
 		if u := r.newest(); isSeries(u) && x.b.day.series >= dayhistory.MaxSeries {
 			if age := minute - u.Day.Newest[dayhistory.Minute]; max(age, -age) > dayhistory.Minutes {

@@ -69,11 +69,13 @@ func (s *State) followRetention(b *board) {
 			return
 		}
 		_, key := splitRevKey(oldest)
-		if t := space.expiry(b.lease(key), done.Len()); t != math.MaxInt64 && (next.Kind == 0 || t < next.T) {
+		t := space.expiry(b.lease(key), done.Len())
+		isEarliest := next.Kind == 0 || t < next.T // Kind 0 means that there is no deadline yet
+		if t != math.MaxInt64 && isEarliest {
 			next = Deadline{T: t, Board: b.name, Kind: DeadlineRetention}
 		}
 	})
-	// Some expired items were kept only for items that come after them, and those no longer wait. They are due at once.
+	// An expired item is "spared" while another item waits to come after it. Once none waits, it is "unwanted", and due at once.
 	if b.lineage.spared.unwanted.Len() > 0 && b.head.closedRev == 0 {
 		next = Deadline{T: overdue, Board: b.name, Kind: DeadlineRetention}
 	}
@@ -100,10 +102,12 @@ func (x *Txn) Expired(limit int) (keys []string) {
 		count := items.Len()
 		items.Scan(func(at string) bool {
 			_, key := splitRevKey(at)
-			if t := space.expiry(x.LeaseBefore(key), count); len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
+			t := space.expiry(x.LeaseBefore(key), count)
+			if len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
 				return false
 			}
-			keys, count = append(keys, key), count-1
+			keys = append(keys, key)
+			count--
 			return true
 		})
 	})

@@ -15,9 +15,10 @@ type unhashed[T any] struct {
 // is added to putOff, the list of records that have yet to be hashed.
 func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, putOff *[]unhashed[T]) *T {
 	t := of.on(x.b)
-	known, v := t.find(key) != nil, t.unshown(at, key)
-	// This is the first change in this log entry. The new version and its value share one allocation.
+	existed := t.find(key) != nil
+	v := t.unshown(at, key) // the version that this log entry has already made, if any
 	if v == nil {
+		// This is the first change in this log entry. The new version and its value share one allocation.
 		both := new(struct {
 			link  version[*T]
 			value T
@@ -26,10 +27,13 @@ func changeInPlace[T any](x *Txn, at uint64, of *plainTable[*T], key string, put
 		v = &both.link
 		t.link(key, v)
 	}
-	// Take the record out of the digest and list it, unless that was done before: it then existed, and has the zero Sum.
-	if r := t.find(key); !known || r.sum != (Sum{}) {
-		x.account(r.sum, Sum{})
-		r.sum, *putOff = Sum{}, append(*putOff, unhashed[T]{x.b, r})
+	r := t.find(key)
+	// A record in putOff has the zero Sum. So has a record that this call has just made, which is not listed yet.
+	isListed := existed && r.sum == (Sum{})
+	if !isListed {
+		x.account(r.sum, Sum{}) // takes the record out of the digest
+		r.sum = Sum{}
+		*putOff = append(*putOff, unhashed[T]{x.b, r})
 	}
 	return v.value
 }

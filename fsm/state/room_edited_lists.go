@@ -23,10 +23,13 @@ func (x *Txn) countReplacedLists(old, l *boardpb.Lease) {
 	}
 }
 
-// shareOrReplace returns how many bytes the list old adds to the total when next takes its place. A short list adds none. Nor
-// does a list that equals next, because it then makes the two share their memory.
+// shareOrReplace returns how many bytes the list old adds to the total when next takes its place. A short list adds none. If a
+// long list equals *next, shareOrReplace sets *next to old, so that the two share their memory and nothing is added.
 func shareOrReplace(old []string, next *[]string) uint64 {
-	if len(old) == 0 || len(old) == len(*next) && &old[0] == &(*next)[0] {
+	if len(old) == 0 {
+		return 0
+	}
+	if isShared := len(old) == len(*next) && &old[0] == &(*next)[0]; isShared {
 		return 0
 	}
 	size := textBytes(old) + stringHeaderBytes*len(old)
@@ -40,8 +43,8 @@ func shareOrReplace(old []string, next *[]string) uint64 {
 	return uint64(size)
 }
 
-// replacedListsMemory is the price of the replaced lists that a lease's earlier states still hold. It looks back through at most
-// states of them. l is the newest state, or nil.
+// replacedListsMemory is the price of the replaced lists that a lease's earlier states still hold. The argument states limits how
+// many earlier states count, from the newest backwards. l is the lease's present state, or nil.
 func replacedListsMemory(rec storedLease, l *boardpb.Lease, states int) int {
 	if l.GetReplacedListBytes() == 0 || rec.past == nil {
 		return 0

@@ -34,9 +34,9 @@ type name struct{ board, trigger string }
 
 type plan struct {
 	trigger *boardpb.Trigger
-	times   times // nil if this node cannot read them
-	nextMs  int64 // the first time after the mark
-	triedMs int64
+	times   times  // the due times; nil if this node cannot parse the schedule
+	nextMs  int64  // the first due time after the mark
+	triedMs int64  // when an item was last proposed
 	round   uint64 // the last call of Due that saw the schedule
 
 	repeats bool // only under a planted bug
@@ -47,7 +47,8 @@ func (p *Planner) Due(v *state.View, nowMs int64) (commands []*boardpb.Command) 
 	if v.Applied() == p.applied && p.quietFrom <= nowMs && nowMs < p.quietUntil {
 		return nil
 	}
-	p.applied, p.quietFrom, p.quietUntil = v.Applied(), nowMs, never
+	p.applied = v.Applied()
+	p.quietFrom, p.quietUntil = nowMs, never
 	p.round++
 	v.Schedules(func(boardName string, t *boardpb.Trigger) {
 		due, wakeMs := p.planFor(boardName, t).due(v, boardName, nowMs)
@@ -71,10 +72,11 @@ func (p *Planner) planFor(boardName string, t *boardpb.Trigger) *plan {
 		one = &plan{repeats: planted.Bug("M71") && t.Posted > 0}
 		p.plans[name{boardName, t.Name}] = one
 	}
-	// A stored trigger is never changed in place, so the same pointer means that the cached times are still right.
 	one.round = p.round
+	// A stored trigger is never changed in place, so another pointer is the only sign that the cached times may be wrong.
 	if one.trigger != t {
-		one.trigger, one.nextMs = t, never
+		one.trigger = t
+		one.nextMs = never
 		one.times, _ = parse(t.Schedule)
 		if one.times != nil {
 			one.nextMs = one.times.next(t.Progress.MarkMs)

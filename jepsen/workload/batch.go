@@ -22,14 +22,14 @@ const (
 // on single items. So it takes single items until the first of those faults, and even a short run has that fault.
 func (p *process) takesSeveral() bool {
 	hasFaults := p.crashes || p.pauses || p.fails
-	// p.next is the number of the item at which the worker next crashes, pauses or fails. Only the first fault has so low a
-	// number.
+	// p.next is the number of the item at which the worker next crashes, pauses or fails. It is at most 2+early for the first
+	// fault, and higher for all later ones.
 	firstFaultAhead := hasFaults && p.next <= 2+early
 	plainGRPCWorker := p.web == nil && p.lane == nil && !p.scripted
 	return plainGRPCWorker && !firstFaultAhead && p.dice.IntN(batchOneIn) == 0
 }
 
-// severalItems claims and finishes items in batches. It returns false if its claim got no item.
+// severalItems claims and finishes one batch of items, or one time in four runs workInSlots. It returns false if its claim got no item.
 func (p *process) severalItems(ctx, work context.Context) bool {
 	if p.dice.IntN(4) == 0 {
 		p.workInSlots(ctx)
@@ -38,6 +38,7 @@ func (p *process) severalItems(ctx, work context.Context) bool {
 	var leases []*client.Lease
 	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimBatch, Args: history.Args{Pattern: p.claimPattern()}}
 	err := p.env.callForLeases(work, op, func(ctx context.Context) (granted []string, res *boardpb.Result, err error) {
+		// The parity of p.next serves only to try both values of RetriesAlone.
 		opts := client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice), RetriesAlone: p.next%2 == 0}
 		leases, res, err = p.loop.ClaimBatch(ctx, op.Args.Pattern, batchSize, opts)
 		for _, lease := range leases {
@@ -114,7 +115,9 @@ func (p *process) completeTwice(ctx context.Context, leases []*client.Lease) []b
 		steps = append(steps, &boardpb.WorkStep{Op: &boardpb.WorkStep_Complete{Complete: &boardpb.Complete{
 			Key: lease.Key(), Generation: lease.Generation(), Result: done.Result, ResultsKey: done.ResultsKey}}})
 	}
-	ctx, done := client.WithIdempotencyKey(ctx, ctx.Value(callID{}).(string)), make([]bool, len(leases))
+	// callForLeases has put the id of the call into ctx. Both sends use it as their key.
+	ctx = client.WithIdempotencyKey(ctx, ctx.Value(callID{}).(string))
+	done := make([]bool, len(leases))
 	for range 2 {
 		for i, res := range p.c.Board(p.env.Board).DoBatch(ctx, p.loop.ID(), steps) {
 			done[i] = done[i] || res.Outcome == boardpb.Outcome_OUTCOME_OK

@@ -15,13 +15,13 @@ import (
 // correspond lets three clients send each other messages and read their inboxes. When all have
 // stopped sending, each reads what is left.
 func correspond(ctx context.Context, e Env) error {
-	const called, n = "correspondent", 3
+	const n = 3
 	load, cancel := e.loading(ctx)
 	defer cancel()
 	var sending, reading sync.WaitGroup
 	var all []*correspondent
 	for i := range n {
-		name := fmt.Sprintf("%s-%d", called, i+1)
+		name := fmt.Sprintf("correspondent-%d", i+1)
 		c, err := e.Cluster.Dial(name, i%len(e.Cluster.Nodes()))
 		if err != nil {
 			return err
@@ -31,9 +31,10 @@ func correspond(ctx context.Context, e Env) error {
 	}
 	for i, c := range all {
 		others := []string{all[(i+1)%n].name, all[(i+2)%n].name}
+		recipients := [][]string{others[:1], others[1:], others} // one, the other, or both
 		sending.Go(func() {
 			for rest(load, time.Duration(1+c.dice.Int64N(int64(e.pace(8*n))))) {
-				c.send(ctx, [][]string{others[:1], others[1:], others}[c.dice.IntN(3)])
+				c.send(ctx, recipients[c.dice.IntN(len(recipients))])
 				c.read(ctx, time.Duration(c.dice.IntN(2))*time.Second)
 			}
 		})
@@ -41,8 +42,11 @@ func correspond(ctx context.Context, e Env) error {
 	sending.Wait()
 	for _, c := range all {
 		reading.Go(func() {
-			for !c.read(ctx, 0) && rest(ctx, 10*time.Millisecond) {
-				continue
+			const noWait = 0
+			for {
+				if empty := c.read(ctx, noWait); empty || !rest(ctx, 10*time.Millisecond) {
+					return
+				}
 			}
 		})
 	}
@@ -77,9 +81,11 @@ func (c *correspondent) read(ctx context.Context, wait time.Duration) (empty boo
 	got, at, err := c.b.Inbox(ctx, client.InboxOptions{Limit: limit, Wait: wait})
 	page := history.Seen{Key: c.name}
 	for _, row := range got.GetRows() {
-		page.Items, page.Versions = append(page.Items, row.Message.GetContent()), append(page.Versions, row.Message.GetSequence())
+		page.Items = append(page.Items, row.Message.GetContent())
+		page.Versions = append(page.Versions, row.Message.GetSequence())
 	}
 	c.env.Log.End(rec, func(o *history.Op) {
+		// look records the outcome of a read. An inbox has no entry and cannot be missing, so both of those arguments are nil.
 		look(o, nil, at.Rev, at.NodeID, nil, err)
 		o.Result.Seen = []history.Seen{page}
 	})
@@ -88,7 +94,8 @@ func (c *correspondent) read(ctx context.Context, wait time.Duration) (empty boo
 	}
 	last := page.Versions[len(page.Versions)-1]
 	_, _ = c.env.call(ctx, history.Op{Client: c.name, Kind: history.MarkRead, Args: history.Args{Message: last}}, func(ctx context.Context) (*boardpb.Result, error) {
-		return c.b.MarkRead(ctx, last, 0)
+		const throughRev = 0 // leaves the read position in the news as it is
+		return c.b.MarkRead(ctx, last, throughRev)
 	})
 	return false
 }

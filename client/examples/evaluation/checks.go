@@ -117,7 +117,8 @@ func (e *evidence) attempts() (bool, string) {
 	releases, postponed := e.perPrompt(is(boardpb.Kind_KIND_RELEASE))
 	used := 0
 	for _, item := range e.done {
-		used += max(0, int(item.Attempts)-(grants[item.Key]-releases[item.Key]))
+		unreleased := grants[item.Key] - releases[item.Key]
+		used += max(0, int(item.Attempts)-unreleased)
 	}
 	return postponed > 0 && used == 0, fmt.Sprintf("%d answers of 429 used %d attempts", postponed, used)
 }
@@ -150,7 +151,8 @@ func (e *evidence) rate() (bool, string) {
 		if !isPrompt(event) || !isGrant(event) {
 			continue
 		}
-		for window = append(window, event.TMs); event.TMs-window[0] >= 1000; {
+		window = append(window, event.TMs)
+		for event.TMs-window[0] >= 1000 {
 			window = window[1:]
 		}
 		most = max(most, len(window))

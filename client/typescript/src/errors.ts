@@ -46,6 +46,7 @@ export const failedWaits = new WeakMap<object, string>();
 
 /** Finds the failed wait among an error's causes. The board needs its name, so that a retry of the item repeats that wait. */
 export function failedWaitOf(error: unknown): string | undefined {
+  // The loop also visits what it adds to the set, and visits each cause once, even if the causes form a cycle.
   const causes = new Set([error]);
   for (const cause of causes) {
     if (!(cause instanceof Error)) continue;
@@ -71,6 +72,12 @@ export class Suspended extends Error {
   }
 }
 
+/** Converts the text of a header Retry-After, which is a number of seconds or a date. */
+function msOfRetryAfter(header: string): number {
+  const isSeconds = /^\s*[\d.]+\s*$/.test(header);
+  return isSeconds ? Number(header) * 1000 : Date.parse(header) - Date.now();
+}
+
 /** A job throws this to delay its item without using an attempt. `delay` is in milliseconds, or the text of a header Retry-After. */
 export class RetryAfter extends Error {
   override name = "RetryAfter";
@@ -78,7 +85,7 @@ export class RetryAfter extends Error {
 
   constructor(delay: number | string, reason = "the job asked for a delay") {
     super(reason);
-    const ms = typeof delay === "number" ? delay : /^\s*[\d.]+\s*$/.test(delay) ? Number(delay) * 1000 : Date.parse(delay) - Date.now();
+    const ms = typeof delay === "number" ? delay : msOfRetryAfter(delay);
     if (Number.isNaN(ms)) throw new TypeError(`${delay} is no delay: give milliseconds, or the text of a header Retry-After`);
     this.delayMs = Math.min(Math.max(Math.ceil(ms), 1), 86_400_000);
   }

@@ -21,11 +21,11 @@ export class Journal {
   hasRefusedCount = false;
   #secrets: string[] | undefined;
   #progress: string | undefined;
-  #printed = 0;
+  #printed = 0; // The bytes of the whole log so far. `unsent` is the end of that log.
   #printedAt = 0;
-  #changes = 0;
-  #additions = 0;
-  #additionsSent = 0;
+  #changes = 0; // Rises with each change, so that a report can tell whether it is still the newest.
+  #additions = 0; // Rises with each addition to a count.
+  #additionsSent = 0; // What #additions was when the last delivered report was made.
   #closed = false;
 
   constructor(
@@ -120,13 +120,17 @@ export class Journal {
 
   /** Returns a report, and a function to call when the board has taken it. */
   report(): { json: Answer; delivered: () => void } {
-    const [changes, additions, end] = [this.#changes, this.#additions, this.#printed];
+    const changes = this.#changes;
+    const additions = this.#additions;
+    const end = this.#printed;
     const json: Answer = { progress: this.#progress, ...this.#totals(), last: this.#closed };
     if (this.unsent.length) json.output = [{ offset: end - this.unsent.length, data: this.unsent.toString("base64") }];
     if (end) json.quiet_ms = Math.ceil(now() - this.#printedAt);
     const delivered = () => {
-      this.unsent = this.unsent.subarray(Math.max(this.unsent.length - (this.#printed - end), 0));
+      const printedSinceReport = this.#printed - end;
+      this.unsent = this.unsent.subarray(Math.max(this.unsent.length - printedSinceReport, 0));
       this.#additionsSent = additions;
+      // A journal that has changed since the report stays due, but goes to the back of the line.
       this.reporter.due.delete(this);
       if (this.#changes > changes) this.reporter.due.add(this);
     };

@@ -22,7 +22,7 @@ const chainLink = " -> "
 // poster posts the items of one commit.
 type poster struct {
 	x          *state.Txn
-	mayRefuse  bool           // the cause is a write that can be refused, so its item may use any room that the write may
+	mayRefuse  bool           // the write that set the trigger off can still be refused, so the item has the same room as that write
 	mayDiscard bool           // the Txn holds nothing but these posts, so the caller can discard it
 	numbered   map[string]int // how many keys each prefix has used
 	posted     int
@@ -30,7 +30,8 @@ type poster struct {
 	full       bool // an item did not fit
 }
 
-// post posts the item of one trigger for a firing. It returns false if the board has no room for it.
+// post posts the item of one trigger for a firing, which describes the event that set the trigger off. It returns false if the board
+// has no room for the item.
 func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	x := p.x
 	space := board.SpaceOfItems(x.Schema(), t)
@@ -74,8 +75,8 @@ func inputLimit(settings *boardpb.BoardSettings, space *state.Space) uint64 {
 	return min(cmp.Or(space.MaxValueBytes, settings.GetMaxValueBytes(), state.DefaultValueBytes), cmp.Or(settings.GetMaxBoardBytes(), state.DefaultBoardBytes)/4)
 }
 
-// makeRoom tells whether an item fits. It drops old history to make room only if the caller will discard the Txn when
-// that is not enough, so that no history is lost in vain.
+// makeRoom tells whether an item fits. It may drop old history to make room, and the item may still not fit. So it drops history
+// only where such a failure makes the caller discard the Txn, which brings the history back.
 func (p *poster) makeRoom(key string, need uint64) bool {
 	switch {
 	case p.mayRefuse:

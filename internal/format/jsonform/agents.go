@@ -44,14 +44,17 @@ func MemberState(m *boardpb.Member) string {
 
 func memberObject(row *wirepb.MemberRow) Object {
 	m := row.GetMember()
-	delivery, refusals := "notify", []Object{}
+	delivery := "notify"
 	if m.GetPolls() {
 		delivery = "poll"
 	}
+	refusals := []Object{}
 	for _, r := range m.GetRefusals() {
 		refusals = append(refusals, Obj("reason", r.GetReason(), "count", r.GetCount()))
 	}
-	o := Obj("member", m.GetName(), "state", MemberState(&boardpb.Member{State: m.GetState()}), "delivery", delivery,
+	// MemberState gets only the state, because the status and "gone" have fields of their own here.
+	state := MemberState(&boardpb.Member{State: m.GetState()})
+	o := Obj("member", m.GetName(), "state", state, "delivery", delivery,
 		"sent", m.GetSent(), "delivered", m.GetDelivered(), "read", m.GetRead(), "notified", m.GetNotices(), "waits", m.GetWaits(), "wait_ms", m.GetWaitMs(), "idle_ms", m.GetIdleMs(), "refusals", refusals,
 		"notify_unwired", row.GetNotifyUnwired(), "tools_unwired", row.GetToolsUnwired())
 	o.AddSet("status", m.GetStatus())

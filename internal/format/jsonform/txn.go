@@ -163,16 +163,20 @@ func (l *txnLease) ref() *boardpb.LeaseRef {
 func (g txnGuard) proto() (out *boardpb.Guard, n int) {
 	out = &boardpb.Guard{}
 	if g.Version != nil {
-		out.Test, n = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: g.Version.Key, Version: g.Version.Version}}, n+1
+		out.Test = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: g.Version.Key, Version: g.Version.Version}}
+		n++
 	}
 	if g.Lease != nil {
-		out.Test, n = &boardpb.Guard_Lease{Lease: g.Lease.ref()}, n+1
+		out.Test = &boardpb.Guard_Lease{Lease: g.Lease.ref()}
+		n++
 	}
 	if g.Exists != nil {
-		out.Test, n = &boardpb.Guard_Exists{Exists: *g.Exists}, n+1
+		out.Test = &boardpb.Guard_Exists{Exists: *g.Exists}
+		n++
 	}
 	if g.Absent != nil {
-		out.Test, n = &boardpb.Guard_Absent{Absent: *g.Absent}, n+1
+		out.Test = &boardpb.Guard_Absent{Absent: *g.Absent}
+		n++
 	}
 	return out, n
 }
@@ -183,43 +187,54 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	if w := o.Set; w != nil {
 		set := &boardpb.Set{Key: w.Key, Value: w.Value, Generation: w.Generation, Source: w.Source, ForClaim: w.ForClaim.ref(),
 			Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}
-		out.Op, n = &boardpb.TxnOp_Set{Set: set}, n+1
+		out.Op = &boardpb.TxnOp_Set{Set: set}
+		n++
 	}
 	if w := o.Append; w != nil {
 		// An append takes no if_version. A count of 0 makes the caller refuse the operation.
 		if w.IfVersion != nil && string(w.IfVersion) != "null" {
 			return out, 0
 		}
-		out.Op, n = &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: w.Key, Value: w.Value, Generation: w.Generation,
-			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}}, n+1
+		out.Op = &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: w.Key, Value: w.Value, Generation: w.Generation,
+			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}}
+		n++
 	}
 	if d := o.Delete; d != nil {
-		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, Generation: d.Generation}}, n+1
+		out.Op = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, Generation: d.Generation}}
+		n++
 	}
 	if c := o.Claim; c != nil {
-		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover, MaxAttempts: c.MaxAttempts,
-			TimeLimitMs: c.TimeLimitMS}}, n+1
+		out.Op = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover, MaxAttempts: c.MaxAttempts,
+			TimeLimitMs: c.TimeLimitMS}}
+		n++
 	}
 	if l := o.Release; l != nil {
-		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS,
-			PauseWorkerMs: l.PauseWorkerMS, Reason: l.Reason, IgnoreClaimLimit: l.IgnoreClaimLimit && l.RetryAfterMS == 0 && l.PauseWorkerMS == 0}}, n+1
+		// A release with a delay or a pause uses no attempt, so it has no limit on attempts to ignore.
+		usesAttempt := l.RetryAfterMS == 0 && l.PauseWorkerMS == 0
+		out.Op = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS,
+			PauseWorkerMs: l.PauseWorkerMS, Reason: l.Reason, IgnoreClaimLimit: l.IgnoreClaimLimit && usesAttempt}}
+		n++
 	}
 	if c := o.Complete; c != nil {
-		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,
-			ResultsKey: c.ResultsKey, Cites: c.Cites, Attachments: c.Attachments.Messages()}}, n+1
+		out.Op = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,
+			ResultsKey: c.ResultsKey, Cites: c.Cites, Attachments: c.Attachments.Messages()}}
+		n++
 	}
 	if f := o.Fail; f != nil {
 		kind, _ := FailureKind(string(f.Kind))
-		out.Op, n = &boardpb.TxnOp_Fail{Fail: &boardpb.Fail{Key: f.Key, Generation: f.Generation, Reason: f.Reason,
-			RetryAfterMs: f.RetryAfterMS, Kind: kind}}, n+1
+		out.Op = &boardpb.TxnOp_Fail{Fail: &boardpb.Fail{Key: f.Key, Generation: f.Generation, Reason: f.Reason,
+			RetryAfterMs: f.RetryAfterMS, Kind: kind}}
+		n++
 	}
 	if w := o.PhaseWrite; w != nil {
-		out.Op, n = &boardpb.TxnOp_PhaseWrite{PhaseWrite: &boardpb.PhaseWrite{Phase: w.Phase, Patch: w.Patch, VersionRead: w.VersionRead,
-			Generation: w.Generation, DeleteKeys: w.DeleteKeys, Replace: w.Replace, Complete: w.Complete}}, n+1
+		out.Op = &boardpb.TxnOp_PhaseWrite{PhaseWrite: &boardpb.PhaseWrite{Phase: w.Phase, Patch: w.Patch, VersionRead: w.VersionRead,
+			Generation: w.Generation, DeleteKeys: w.DeleteKeys, Replace: w.Replace, Complete: w.Complete}}
+		n++
 	}
 	if p := o.Post; p != nil {
 		post := Answering(&boardpb.Post{Content: p.Content, Desk: p.Desk, Label: p.Label, Cites: p.Cites}, p.To)
-		out.Op, n = &boardpb.TxnOp_Post{Post: post}, n+1
+		out.Op = &boardpb.TxnOp_Post{Post: post}
+		n++
 	}
 	files := o.file(out)
 	return out, n + files
@@ -228,22 +243,28 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 // file sets out.Op if o is an operation on a shared file. It returns how many such operations o contains.
 func (o txnOp) file(out *boardpb.TxnOp) (n int) {
 	if o.FileCreate != nil {
-		out.Op, n = &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}, n+1
+		out.Op = &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}
+		n++
 	}
 	if o.FileStrReplace != nil {
-		out.Op, n = &boardpb.TxnOp_FileStrReplace{FileStrReplace: o.FileStrReplace}, n+1
+		out.Op = &boardpb.TxnOp_FileStrReplace{FileStrReplace: o.FileStrReplace}
+		n++
 	}
 	if o.FileInsert != nil {
-		out.Op, n = &boardpb.TxnOp_FileInsert{FileInsert: o.FileInsert}, n+1
+		out.Op = &boardpb.TxnOp_FileInsert{FileInsert: o.FileInsert}
+		n++
 	}
 	if o.FileAppend != nil {
-		out.Op, n = &boardpb.TxnOp_FileAppend{FileAppend: o.FileAppend}, n+1
+		out.Op = &boardpb.TxnOp_FileAppend{FileAppend: o.FileAppend}
+		n++
 	}
 	if o.FileDelete != nil {
-		out.Op, n = &boardpb.TxnOp_FileDelete{FileDelete: o.FileDelete}, n+1
+		out.Op = &boardpb.TxnOp_FileDelete{FileDelete: o.FileDelete}
+		n++
 	}
 	if o.FileRename != nil {
-		out.Op, n = &boardpb.TxnOp_FileRename{FileRename: o.FileRename}, n+1
+		out.Op = &boardpb.TxnOp_FileRename{FileRename: o.FileRename}
+		n++
 	}
 	return n
 }

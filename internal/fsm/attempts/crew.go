@@ -8,8 +8,9 @@ import (
 )
 
 // This file judges workers and their slots by their streaks of failures: who backs off, for how long, and whether a
-// healthier one could take an item. A ride-out is the time for which a failing worker holds back the last attempts of
-// items, in the hope that an outage ends. docs/internals/ride-out.md states the policy.
+// healthier one could take an item. A slot runs one job of a worker at a time. A worker is named by one of its loops, which are
+// its sessions on the board. A ride-out is the time for which a failing worker holds back the last attempts of items, in the
+// hope that an outage ends. docs/internals/ride-out.md states the policy.
 
 const (
 	firstPauseMs     = 1000
@@ -35,9 +36,13 @@ type member struct {
 func (c *Crew) list() []member {
 	if c.members == nil {
 		c.Board.Workers(func(l *boardpb.Loop) {
-			if s := c.Board.FailureStreak(l); !s.GetHistory().GetDraining() {
-				c.members = append(c.members, member{l, patternOf(l.Process.Pattern), s, failsEverywhere(c.Board, l) || restsMs(c.Board, s) > 0})
+			streak := c.Board.FailureStreak(l)
+			if streak.GetHistory().GetDraining() {
+				return
 			}
+			m := member{loop: l, pattern: patternOf(l.Process.Pattern), record: streak}
+			m.unfit = failsEverywhere(c.Board, l) || restsMs(c.Board, streak) > 0
+			c.members = append(c.members, m)
 		})
 	}
 	return c.members
@@ -53,7 +58,7 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 	if !b.AtLevel(state.Level5) {
 		return isSuspect(b.FailureStreak(worker))
 	}
-	if retryfor.Ms(worker) > 0 {
+	if retryfor.Ms(worker) > 0 { // a worker with --retry-for has streaks only for its slots
 		var h Health
 		h.addSlowSlots(b, worker)
 		return h.BacksOff
@@ -107,13 +112,16 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 	return serving, failing, resting
 }
 
-// rideOutMs is how long a worker waits while everybody fails. manyFailed says that many different items have failed. Otherwise bad items
-// are likelier than an outage. The worker then waits only if its user has set a ride-out, and with --until-empty only briefly.
+// rideOutMs is how long a worker waits while everybody fails. manyFailed says that many different items have failed. If only a few
+// have, bad items are likelier than an outage. In that case the worker waits only if its user has set a ride-out, and with
+// --until-empty only briefly.
 func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
 	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
 	// A worker earns patience by working: the time from its first success to its last, without the outages.
 	earned := h.GetLastSuccessTMs() - h.GetFirstSuccessTMs() - h.GetWaitedMs()
-	if policy == nil || policy.UntilEmpty { // a script may be waiting for it to exit; older workers send no policy
+	// A script may be waiting for a worker with --until-empty to exit, so that worker earns far less. Older workers send no policy,
+	// and are treated the same.
+	if policy == nil || policy.UntilEmpty {
 		earned = earned/10 - h.GetWaitedMs()
 	}
 	switch {
@@ -132,7 +140,8 @@ func setsRideOut(worker *boardpb.Loop) bool {
 // rideOutLeftMs is what is left of the ride-out of a failing slot or worker, whose streak is s. If it has seen others do
 // better, it gets the whole default time even if it has never succeeded itself.
 func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int64 {
-	ms := c.rideOutMs(worker, true)
+	const manyFailed = true
+	ms := c.rideOutMs(worker, manyFailed)
 	if s.OthersTMs > 0 && !setsRideOut(worker) {
 		ms = defaultRideOutMs
 	}
@@ -140,7 +149,9 @@ func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int
 	if whole := c.Board.FailureStreak(worker); isFailing(whole) { // its slots get no second ride-out
 		began = min(began, whole.BackOffTMs)
 	}
-	return max(0, max(began, s.OthersTMs)+ms-c.Board.T())
+	// Each sign that others do better (OthersTMs) starts the ride-out anew.
+	endTMs := max(began, s.OthersTMs) + ms
+	return max(0, endTMs-c.Board.T())
 }
 
 // spares tells whether a failing slot or worker, whose streak is s, should save the attempts of an item. It should while
@@ -170,9 +181,10 @@ func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key stri
 	return isFailing(s) && worker.Process.BacksOffAlone || c.spares(worker, s, key)
 }
 
-// outageWaitMs is how much longer a worker that does not back off leaves an item alone that has failed since any worker's last success.
-// last says that the item's next attempt is its last. In a fleet of small workers or in a trickle of items, an outage would use up all
-// attempts before any one worker had failed five items.
+// outageWaitMs is how much longer a worker should leave an item alone because there may be an outage. It applies to a worker that
+// does not back off yet, and to an item that has failed since the last success of any worker. last says that the item's next attempt
+// is its last. Without this wait, an outage in a fleet of small workers or in a trickle of items would use up all attempts before any
+// one worker had failed five items.
 func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) int64 {
 	mine := c.Board.FailureStreak(worker)
 	if isFailing(mine) || !last && mine.GetFailures() == 0 {
@@ -191,22 +203,27 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 			}
 		}
 	}
-	first, many := firstFailure(l, succeededTMs), len(failed) >= backOffAfter
+	first := firstFailure(l, succeededTMs)
 	if first == nil {
 		return 0
 	}
-	// With few failed items, only a last attempt waits, and only if the item has not also failed while others succeeded.
-	if !many && (!last || first != firstFailure(l, 0)) {
-		return 0
+	manyFailed := len(failed) >= backOffAfter
+	if !manyFailed {
+		// The item itself may be bad. So only its last attempt waits, and only if all its failures came after the last success.
+		waits := last && first == firstFailure(l, 0)
+		if !waits {
+			return 0
+		}
 	}
-	ms := c.rideOutMs(worker, many)
+	ms := c.rideOutMs(worker, manyFailed)
 	if !last { // the spare attempts are spread from 1 s to 17 minutes, so that one of them finds the outage's end
 		ms = min(ms, firstPauseMs<<(l.QueuePos%11))
 	}
 	return first.EndedTMs + ms - c.Board.T()
 }
 
-// firstFailure returns the oldest attempt whose job failed after a time, or nil. It ignores the times of a restored clock that was ahead.
+// firstFailure returns the oldest attempt whose job failed after afterTMs, or nil. It ignores an attempt that seems to have ended later
+// than the newest one, l.Previous[0]. Such a time comes from a restored board whose clock was ahead.
 func firstFailure(l *boardpb.Lease, afterTMs int64) (first *boardpb.Previous) {
 	for _, p := range sinceRetry(l) {
 		inPeriod := p.EndedTMs > afterTMs && p.EndedTMs <= l.Previous[0].EndedTMs

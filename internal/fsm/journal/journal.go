@@ -25,10 +25,12 @@ type block struct {
 	next *block
 }
 
-// Journal has one writer. It notes nothing before the first call of End, so that loading a board costs nothing.
+// Journal lists which records of a board have changed. It has one writer. It notes nothing before the first call of End, so that
+// loading a board costs nothing.
 type Journal struct{ end Position }
 
-// Position is a place in a journal. Any goroutine may use it. It keeps all later changes in memory.
+// Position is a place in a journal. Any goroutine may use it. Blocks link only forwards, so whoever keeps a Position keeps all
+// later changes in memory, and the garbage collector frees the rest.
 type Position struct {
 	Of    *Journal // a board gets a new journal whenever it is created, loaded or replaced
 	Bytes int64    // how many bytes the journal holds before this position
@@ -49,8 +51,10 @@ func (j *Journal) Note(table Table, id string) {
 	if j == nil || j.end.Of == nil {
 		return
 	}
-	end, size := &j.end, headerBytes+len(id)
+	end := &j.end
+	size := headerBytes + len(id)
 	if end.used+size > len(end.block.data) {
+		// The blocks grow with the journal up to blockBytes, so a board with few changes takes little memory.
 		end.block.next = &block{data: make([]byte, max(size, int(min(end.Bytes, blockBytes))))}
 		end.block, end.used = end.block.next, 0
 	}

@@ -36,8 +36,8 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 		return nil, badRequest("Raftboard-Work-Tree", "write a percent sign as %25", "the header Raftboard-Work-Tree is not escaped as in a query")
 	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
-	// If the hook answers with an error, Claude Code lets the edit go on and tells the model nothing.
-	// So for an edit, Hook renews the leases itself, and a failed renewal does not end the request here.
+	// Every event renews the agent's leases. For an edit, a failed renewal must not become an error answer, because Claude Code
+	// would then let the edit go on and tell the model nothing. So agent.Hook does that renewal, and deals with its failure.
 	if event.Edits() {
 		agent.Renew = true
 		return agent.Hook(q.r.Context(), event)
@@ -45,6 +45,7 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	ctx, cancel := context.WithCancel(q.ctx)
 	defer cancel()
 	defer time.AfterFunc(hookWithin, cancel).Stop()
+	// For any other event, renew here. A keepalive of the agent's loop, which is its session on the board, renews all its leases.
 	err = q.loops.With(q.r.Context(), agent.Caller, func(loop *client.Loop) error {
 		_, err := loop.Keepalive(q.r.Context())
 		return err

@@ -85,6 +85,7 @@ func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error)
 	if claim != nil {
 		op.ForClaim = claim.Ref()
 	}
+	// A lease of another key goes into Fence. A lease of this key is named by its generation alone.
 	if held != nil && held.Key != in.Key {
 		op.Fence = held.Ref()
 	}
@@ -135,7 +136,8 @@ func setKey(q *request, in *setKeyInput) (jsonform.Object, error) {
 		return nil, err
 	}
 	res, err := cond.write(q, func(version uint64) (*boardpb.Result, error) {
-		if version != cond.number {
+		// If-Match may list several versions, and cond.write then tries a later one after a conflict.
+		if isLaterTry := version != cond.number; isLaterTry {
 			op = proto.CloneOf(op) // the node may still hold the earlier command
 		}
 		op.IfVersion, op.Overwrite = version, cond.anyVersion
@@ -180,9 +182,11 @@ func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
 	if err = cmp.Or(condErr, err, cond.bind(q)); err != nil {
 		return nil, err
 	}
-	demandsAbsence := cond.source != "" && cond.number == 0 && !cond.anyVersion
+	hasCondition := cond.source != ""
+	demandsAbsence := hasCondition && cond.number == 0 && !cond.anyVersion
+	excludesVersions := len(cond.unwanted) > 0
 	// A Delete cannot express these conditions. Without this check, the board would delete any version.
-	if demandsAbsence || len(cond.unwanted) > 0 {
+	if demandsAbsence || excludesVersions {
 		return nil, badRequest(cmp.Or(cond.source, "If-None-Match"), "name the version that you read, or send no condition",
 			"a delete cannot demand that the key is absent, or that it is not at a version")
 	}
@@ -221,6 +225,7 @@ func runTxn(q *request, in *runTxnInput) (jsonform.Object, error) {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}}
 	res, err := q.doUnder(held, in.inLoop, cmd)
 	answer, err := written(res, err)
+	// Add a lease handle to the result of each claim.
 	results, _ := answer.Get("results").([]jsonform.Object)
 	for i := range results {
 		if claim := txn.Ops[i].GetClaim(); claim != nil {

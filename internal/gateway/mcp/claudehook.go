@@ -14,9 +14,8 @@ import (
 // with the agent's credentials, leases and news. The list of tools leaves this tool out, so no model can call it.
 const hookTool = "claude_code_hook"
 
-// noticeWithin limits a hook call that fetches the notice of changed files. It ends before Claude
-// Code gives up on the hook, which would lose the notice. The call ends sooner if the cluster does
-// not answer at all.
+// noticeWithin limits a hook call that fetches the notice of changed files. The call must end before Claude Code gives up on the
+// hook, or the notice would be lost. It ends sooner if the cluster does not answer at all.
 const noticeWithin = 9 * time.Second
 
 func serveHook(answer func(context.Context, toolset.HookEvent) jsonform.Object) sdk.Middleware {
@@ -31,7 +30,8 @@ func serveHook(answer func(context.Context, toolset.HookEvent) jsonform.Object) 
 				return &sdk.CallToolResult{IsError: true, Content: []sdk.Content{&sdk.TextContent{
 					Text: "the hook's input has no hook_event_name; raftboard mcp config prints the settings that pass it"}}}, nil
 			}
-			text := jsonform.AppendJSON(nil, answer(ctx, event), true)
+			const oneLine = true
+			text := jsonform.AppendJSON(nil, answer(ctx, event), oneLine)
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}}}, nil
 		}
 	}

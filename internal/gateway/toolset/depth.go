@@ -18,8 +18,9 @@ import (
 // and bb_steer, which run outside the loop, and the writes of an agent that a worker started, which may come
 // after bb_finish.
 //
-// An item of depth 0 is named only with client.InJob, because a cluster below feature level 4 would
-// refuse client.UnderItem.
+// There are two ways to name the item. client.InJob says which item a call comes from, and client.UnderItem makes the writes
+// inherit its depth. An item is "deep" if its depth is above 0. Only a deep item is named with client.UnderItem, because a
+// cluster below feature level 4 would refuse that.
 
 // depthSample is how many of a loop's items we look at to find the least depth. The board uses the same limit.
 const depthSample = 16
@@ -107,6 +108,7 @@ func namesItsJob(tool string, input json.RawMessage) bool {
 	return in.Action == "retry"
 }
 
+// ownItemIfDeep returns the key of the item for which a worker has started the agent. It returns "" if that item's depth is 0.
 func (a *Agent) ownItemIfDeep(ctx context.Context) (string, error) {
 	known := a.Depths
 	if known == nil {
@@ -144,10 +146,11 @@ func (a *Agent) heldItems(ctx context.Context) ([]*boardpb.Lease, error) {
 // board would choose. It returns "" if that depth is 0.
 func (a *Agent) shallowestIfDeep(ctx context.Context, items []*boardpb.Lease) (string, error) {
 	depths := make([]uint32, min(len(items), depthSample))
-	if err := concurrent.Each(len(depths), a.atOnce(), func(i int) (err error) {
+	err := concurrent.Each(len(depths), a.atOnce(), func(i int) (err error) {
 		depths[i], err = a.depthOf(ctx, items[i])
 		return err
-	}); err != nil || slices.Min(depths) == 0 {
+	})
+	if err != nil || slices.Min(depths) == 0 {
 		return "", err
 	}
 	return items[slices.Index(depths, slices.Min(depths))].Key, nil
@@ -157,7 +160,10 @@ func (a *Agent) depthOf(ctx context.Context, item *boardpb.Lease) (uint32, error
 	if item.GetPostedVersion() == 0 {
 		return 0, nil
 	}
-	input, _, err := a.board().History(ctx, item.Key, 1, item.PostedVersion+1, client.ReadOptions{})
+	// Read the one version that is the item's input.
+	const limit = 1
+	beforeVersion := item.PostedVersion + 1
+	input, _, err := a.board().History(ctx, item.Key, limit, beforeVersion, client.ReadOptions{})
 	if len(input.GetEntries()) == 0 {
 		return 0, unlessUnreadable(err)
 	}

@@ -15,7 +15,7 @@ import (
 // Error says why this disk cannot hold a name.
 type Error struct {
 	Limit boardpb.DiskLimit
-	// The disk takes Name for Other. Other is empty if the disk forbids Name.
+	// The disk treats Name as the same name as Other. Other is empty if the disk forbids Name.
 	Name, Other string
 }
 
@@ -39,8 +39,10 @@ const comparedSpellings = 8
 
 // Set has the paths that are to be written below a directory.
 type Set struct {
-	dir       string
-	spellings map[string][]string // of an entry, by its directory and its folded name
+	dir string
+	// spellings groups the names that look alike. Its key is their directory followed by their folded name, which ignores case
+	// and Unicode form.
+	spellings map[string][]string
 	onDisk    listings
 }
 
@@ -49,8 +51,8 @@ func In(dir string) *Set {
 	return &Set{dir: dir, spellings: map[string][]string{}, onDisk: listings{}}
 }
 
-// Add takes a clean path with slashes. It returns an *Error if the disk forbids a segment of the path, or takes a segment for a
-// different name in the set or in the directory.
+// Add adds a clean path with slashes. It returns an *Error if the disk forbids a segment of the path, or cannot tell a segment from
+// a different name in the set or in the directory.
 func (s *Set) Add(name string) error {
 	parent := ""
 	for segment := range strings.SplitSeq(name, "/") {
@@ -102,6 +104,7 @@ func (s *Set) takesForOne(name, other string) (bool, error) {
 		return false, err
 	}
 	defer func() { _ = os.RemoveAll(trial) }()
+	// Create one name, and see whether the disk finds it under the second.
 	err = os.Mkdir(filepath.Join(trial, other), 0o700)
 	return exists(trial, name), err
 }
@@ -129,6 +132,7 @@ func Allowed(path string) string {
 	for i, segment := range segments {
 		for Forbidden(segment) {
 			segment = notOnWindows.ReplaceAllStringFunc(segment, func(part string) string {
+				// A match is either one forbidden character, or the name of a device such as CON.
 				if isDevice := len(part) > 1; isDevice {
 					return "_" + part
 				}

@@ -26,7 +26,7 @@ type Job struct {
 	Lease       *boardpb.LeaseRef
 	// Loop is the session on the board that got the lease.
 	Loop string
-	// Call returns an id for the next post with a digest, which differs from that of every other post of the attempt.
+	// Call returns an id for the next post, given the digest of that post. No other post of the attempt gets the same id.
 	// If Call is nil, posts are not recorded.
 	Call func(ctx context.Context, digest string) (string, error)
 	// Step names the step in which the caller runs, or returns "".
@@ -60,6 +60,7 @@ func Inherited() (job *Job, inBatch bool) {
 	}
 	generation, _ := strconv.ParseUint(parts[2], 10, 64) // the board refuses one that is too large
 	encoding := base32.StdEncoding.WithPadding(base32.NoPadding)
+	// ids begins with 8 bytes of the board's incarnation, and then has 8 bytes of the loop's id.
 	ids, _ := encoding.DecodeString(strings.ToUpper(parts[3])) // the syntax admits only what decodes
 	return &Job{
 		Board:       os.Getenv("RAFTBOARD_BOARD"),
@@ -68,26 +69,27 @@ func Inherited() (job *Job, inBatch bool) {
 		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
 		Step:        inheritedStep,
 		Call: func(ctx context.Context, digest string) (string, error) {
-			equal := Hash(inheritedStep(ctx), digest)
-			number, err := takeNumber(os.Getenv("RAFTBOARD_IN"), "post-"+Hash(handle, equal))
+			// Equal posts of one step have the same hash, and a number tells them apart.
+			postHash := Hash(inheritedStep(ctx), digest)
+			number, err := takeNumber(os.Getenv("RAFTBOARD_IN"), "post-"+Hash(handle, postHash))
 			if err != nil {
 				return "", fmt.Errorf("a job counts its posts in the directory above $RAFTBOARD_IN: %w; "+
 					"let the job write there, or empty RAFTBOARD_LEASE to post anew in every attempt", err)
 			}
-			return fmt.Sprint(equal, "-", number), nil
+			return fmt.Sprint(postHash, "-", number), nil
 		},
 	}, false
 }
 
 func inheritedStep(ctx context.Context) string { return cmp.Or(StepIn(ctx), os.Getenv(StepVariable)) }
 
-// takeNumber gives 1, 2, 3 … to the processes of a job. A process takes a number by creating a file for it beside the directory
-// in, which needs no locks.
-func takeNumber(in, name string) (int, error) {
-	if in == "" {
+// takeNumber gives 1, 2, 3 … to the processes of a job. A process takes a number by creating a file for it, which needs no locks.
+// The files lie beside inputDir, which is the value of RAFTBOARD_IN.
+func takeNumber(inputDir, name string) (int, error) {
+	if inputDir == "" {
 		return 0, errors.New("that variable is empty")
 	}
-	path := func(number int) string { return filepath.Join(filepath.Dir(in), fmt.Sprint(name, "-", number)) }
+	path := func(number int) string { return filepath.Join(filepath.Dir(inputDir), fmt.Sprint(name, "-", number)) }
 	taken := 0
 	// Find the highest number taken by a binary search. The numbers have no gaps, and there may be thousands.
 	for stride := 1 << 20; stride > 0; stride /= 2 {

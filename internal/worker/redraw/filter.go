@@ -43,6 +43,7 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 	if len(f.cut) > 0 {
 		p, f.cut = append(f.cut, p...), nil
 	}
+	// Each round takes the first n bytes, which are either text or one control code.
 	for n := 0; len(p) > 0; p = p[n:] {
 		stops := "\r\b\x1b"
 		if f.back || f.rows != nil {
@@ -51,15 +52,18 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 		if n = bytes.IndexAny(p, stops); n < 0 {
 			n = len(p)
 		}
-		if n > 0 {
-			f.print(p[:n], len(bytes.TrimSpace(p[:n])) > 0, emit)
-		} else if n = controlLength(p); n > len(p) {
+		if n > 0 { // p begins with text
+			visible := len(bytes.TrimSpace(p[:n])) > 0
+			f.print(p[:n], visible, emit)
+			continue
+		}
+		n = controlLength(p)
+		if n > len(p) {
 			// The end of this escape sequence has not come yet, so its start is kept for the next write.
 			f.cut = slices.Clone(p)
 			return
-		} else {
-			f.obey(p[:n], emit)
 		}
+		f.obey(p[:n], emit)
 	}
 }
 
@@ -67,9 +71,12 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 func controlLength(p []byte) int {
 	if p[0] != '\x1b' {
 		return 1
-	} else if len(p) == 1 || p[1] == '7' || p[1] == '8' {
+	}
+	// ESC 7 and ESC 8 save and restore the cursor. An ESC at the end of p needs at least one more byte too.
+	if len(p) == 1 || p[1] == '7' || p[1] == '8' {
 		return 2
 	}
+	// Expect ESC [, parameters and a final byte, whose index is n. In any other sequence the ESC counts alone.
 	n := len(p) - len(bytes.TrimLeft(p[2:], "0123456789:;<=>?"))
 	badFinalByte := n < len(p) && p[n] < '@'
 	if p[1] != '[' || n > 32 || badFinalByte {
@@ -86,7 +93,8 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 		// The text replaces its row. An earlier state of the row may have been passed on already, and cannot be taken back.
 		// So the new state begins with a carriage return, which tells a reader such as logtail.Clean to drop the earlier one.
 		f.up(0)
-		f.rows[f.row], f.back = append(f.rows[f.row][:0], '\r'), false
+		f.rows[f.row] = append(f.rows[f.row][:0], '\r')
+		f.back = false
 	case f.rows == nil: // nothing is being redrawn, so the text is final
 		f.lines += bytes.Count(text, []byte("\n"))
 		emit(text)
@@ -122,12 +130,16 @@ func (f *Filter) obey(code []byte, emit func([]byte)) {
 	// These codes move it up.
 	case 'A', 'F':
 		f.up(n)
-		f.lines, f.back = 0, true
+		f.lines = 0
+		f.back = true
 	// These codes move it down.
 	case 'B', 'E':
-		f.row, f.back = max(0, min(f.row+n, len(f.rows)-1)), true
+		f.row = max(0, min(f.row+n, len(f.rows)-1))
+		f.back = true
+	// Any other code, such as a colour, passes as text that shows nothing.
 	default:
-		f.print(code, false, emit)
+		const visible = false
+		f.print(code, visible, emit)
 	}
 }
 
@@ -138,7 +150,8 @@ func (f *Filter) up(n int) {
 		f.rows = [][]byte{nil}
 	}
 	missing := max(0, min(n-f.row, maxRows-len(f.rows)))
-	f.rows, f.row = slices.Insert(f.rows, 0, make([][]byte, missing)...), max(0, f.row-n)
+	f.rows = slices.Insert(f.rows, 0, make([][]byte, missing)...)
+	f.row = max(0, f.row-n)
 }
 
 func (f *Filter) newline(emit func([]byte)) {

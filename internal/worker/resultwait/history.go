@@ -22,17 +22,20 @@ var watchedKinds = []boardpb.Kind{boardpb.Kind_KIND_SET, boardpb.Kind_KIND_INVAL
 // history is what the events say has happened to the caller's item, up to its removal. A key can be posted again
 // after its item was removed, so a read alone does not show whose item it has found.
 type history struct {
-	through uint64         // the events up to this revision have been seen, or are known to have no removal
+	through uint64         // the events up to this revision have been seen, or are known not to have removed the item
 	ended   *boardpb.Event // it was completed, parked or cancelled
 	removed *boardpb.Event
 	written client.Message // its newest value, because keep_done can remove a result before it is read
 
-	firstRev, firstPos uint64 // of the first read
+	firstRev uint64 // the revision of the first read
+	firstPos uint64 // the item's place in the order of posting, as the first read found it
 }
 
 func (h *history) noteRead(item *wirepb.ItemResult, rev uint64) {
 	if h.firstRev == 0 {
-		h.through, h.firstRev, h.firstPos = cmp.Or(h.through, rev), rev, item.GetPostedPos()
+		h.through = cmp.Or(h.through, rev)
+		h.firstRev = rev
+		h.firstPos = item.GetPostedPos()
 	}
 }
 
@@ -41,7 +44,7 @@ func (h *history) note(m client.Message) (ends bool) {
 	if h.removed != nil || m.Rev <= h.through {
 		return false
 	}
-	if m.Event == nil {
+	if m.Event == nil { // the message only says that all events up to its revision have been sent
 		h.through = m.Rev
 		return false
 	}
@@ -55,7 +58,7 @@ func (h *history) note(m client.Message) (ends bool) {
 		h.ended = nil
 	case boardpb.Kind_KIND_DELETE:
 		h.removed, ends = m.Event, true
-	default:
+	default: // completed, parked or cancelled
 		h.ended, ends = m.Event, true
 	}
 	return ends
@@ -69,9 +72,9 @@ func (h *history) explains(item *wirepb.ItemResult, rev uint64) bool {
 	}
 	// The item is also the caller's if it has the same place in the order of posting as at the first read, or if the events show
 	// its completion.
-	isFirstRead := h.through >= h.firstRev && h.firstPos > 0 && h.firstPos == item.GetPostedPos()
+	isAtSamePlace := h.through >= h.firstRev && h.firstPos > 0 && h.firstPos == item.GetPostedPos()
 	isCompletion := h.ended != nil && item.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_DONE && h.ended.Generation == item.Generation
-	return isFirstRead || isCompletion
+	return isAtSamePlace || isCompletion
 }
 
 func (w *waiter) startWatch(ctx context.Context) {
@@ -128,6 +131,7 @@ func (w *waiter) readEvents(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// The next page begins after the last event of this one. If this page has no event, it begins after the whole of LastRev.
 		query.AfterRev, query.AfterSub, query.AfterWholeRev = page.LastRev, 0, true
 		for _, e := range page.Events {
 			w.history.note(client.Message{Rev: e.Rev, Event: e})

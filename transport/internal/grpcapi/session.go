@@ -44,7 +44,7 @@ type session struct {
 	packs  bool // the client takes several answers in one message
 
 	knowsAttachments bool
-	membersChanged   <-chan struct{} // nil unless the client has set packs
+	membersChanged   <-chan struct{} // fires when the list of nodes changes; only a client that packs is told, so it is nil for others
 
 	async    *asyncCalls
 	gets     []*asyncCall // reads that readGets has yet to start
@@ -104,7 +104,9 @@ func receive[Request any](ctx context.Context, next func() (Request, error), req
 func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionRequest, ended <-chan error) error {
 	age := time.NewTimer(limits.StreamAge)
 	defer age.Stop()
-	drain, over := c.Member.Draining, (<-chan struct{})(nil)
+	// drain fires when the node begins to stop. From then on, drainOver fires when the time for finishing calls is over.
+	drain := c.Member.Draining
+	var drainOver <-chan struct{}
 	// leaving: the session has said Goodbye. halfClosed: the client sends no more requests, but still reads answers.
 	leaving, halfClosed := false, false
 	// linkCheck fires when it is time to see whether a slow link between the nodes delays the calls; see waitForLink.
@@ -126,7 +128,7 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			if list := c.members(); list != nil {
 				c.ready = append(c.ready, &wirepb.SessionResponse{Members: list})
 			}
-		case <-c.async.wake:
+		case <-c.async.wake: // flush collects the answers
 		case <-c.async.expiry.C:
 			c.waitForLink()
 			c.async.expire()
@@ -134,9 +136,12 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			if !errors.Is(err, io.EOF) {
 				return err
 			}
-			halfClosed, ended = true, nil
+			halfClosed = true
+			ended = nil
 		case <-drain:
-			goodbye, drain, over = "this node is stopping", nil, c.Member.Finished
+			goodbye = "this node is stopping"
+			drain = nil
+			drainOver = c.Member.Finished
 		case <-age.C:
 			if leaving {
 				return nil // the client was told and did not go
@@ -145,7 +150,7 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			age.Reset(limits.FinishCalls)
 		case <-ctx.Done(): // after a half-close nothing else tells that the client is gone
 			return ctx.Err()
-		case <-over:
+		case <-drainOver:
 			return nil
 		}
 		if goodbye != "" && !leaving {
@@ -176,7 +181,8 @@ func (c *session) inFlight() int { return len(c.calls) + len(c.async.pending) }
 
 // finish queues the answer of a call that had a goroutine.
 func (c *session) finish(answer *wirepb.SessionResponse) {
-	c.calls[answer.Id]()
+	cancel := c.calls[answer.Id]
+	cancel()
 	delete(c.calls, answer.Id)
 	delete(c.waiting, answer.Id)
 	c.ready = append(c.ready, answer)
@@ -239,27 +245,28 @@ const moreField = 20
 // as encoding it.
 func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
-	leader, by := senderFields(ready[0])
+	// These point into the last answer that names the leader and the answering node.
+	lastLeader, lastNode := senderFields(ready[0])
 	var sizes [limits.MaxPacked]int
 	for n = 1; n < len(ready); n++ {
-		l, id := senderFields(ready[n])
-		// leader and by point into the last answer that names the leader and the answering node; l and id point into this one.
-		repeats := id != nil && by != nil && *l == *leader
+		leader, node := senderFields(ready[n])
+		repeats := node != nil && lastNode != nil && *leader == *lastLeader
 		if repeats {
-			*l, *id = nil, ""
-		} else if id != nil {
-			leader, by = l, id
+			*leader, *node = nil, ""
+		} else if node != nil {
+			lastLeader, lastNode = leader, node
 		}
 		sizes[n] = proto.Size(ready[n])
 		if size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
-			if repeats { // this answer begins the next message, so it needs them back
-				*l, *id = *leader, *by
+			if repeats { // this answer begins the next message, so it needs its leader and node back
+				*leader, *node = *lastLeader, *lastNode
 			}
 			break
 		}
 		size += sizes[n] + limits.PackedExtra
 	}
-	pool, sized := mem.DefaultBufferPool(), proto.MarshalOptions{UseCachedSize: true}
+	sized := proto.MarshalOptions{UseCachedSize: true}
+	pool := mem.DefaultBufferPool()
 	if mem.IsBelowBufferPoolingThreshold(size) {
 		pool = mem.NopBufferPool{}
 	}
@@ -290,7 +297,8 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 		if !c.packs { // only the first time; a client repeats Packs as a ping on a busy link
 			answer.Members = c.members()
 		}
-		c.packs, c.ready = true, append(c.ready, answer)
+		c.packs = true
+		c.ready = append(c.ready, answer)
 	}
 	now := time.Now()
 	c.take(ctx, now, request, leaving)
@@ -323,9 +331,11 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	if request.TimeoutMs > 0 {
 		timeout = min(time.Duration(min(request.TimeoutMs, limits.MaxCallTimeout.Milliseconds()))*time.Millisecond, limits.MaxCallTimeout)
 	}
-	if until := now.Add(min(timeout, service.ProposeWithin())); c.startCommand(request, now, until) || c.startGet(request, now, until) {
+	until := now.Add(min(timeout, service.ProposeWithin()))
+	if isAsync := c.startCommand(request, now, until) || c.startGet(request, now, until); isAsync {
 		return
 	}
+	// This call needs a goroutine.
 	call, cancel := transfer.WithTimeout(ctx, timeout)
 	c.calls[request.Id] = cancel
 	if service.Held(request) {

@@ -79,7 +79,7 @@ func (s *Monitor) Members() *wirepb.MembersResponse {
 	return answer
 }
 
-// Status describes the cluster. With local, it asks no other node and lists only this one.
+// Status describes the cluster. If local is set, it asks no other node and lists only this one.
 func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
 	answer := s.gatherStatus(ctx, actor, local)
 	// A new leader may have been elected while gatherStatus waited for the dead one to answer. The answer is then out of date.
@@ -144,10 +144,9 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 // judge fills in the number of voters, NoMajority and the word for the cluster's health.
 func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
-	reachable, troubled, isReceivingLog := 0, 0, false
+	reachable, troubled := 0, 0
+	isReceivingLog := false // this node is catching up
 	for _, n := range answer.Nodes {
-		// While this node catches up, the log may fill a slow link, so that the other nodes' answers come too late. Their silence
-		// then does not prove that the majority is lost.
 		if n.Id == answer.NodeId {
 			isReceivingLog = isBehind(n.Condition)
 		}
@@ -159,6 +158,8 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 		}
 	}
 	lacksMajority := voters > 0 && reachable <= voters/2
+	// While this node catches up, the log may fill a slow link, so that the other nodes' answers come too late. Their silence
+	// does not prove that the majority is lost.
 	answer.NoMajority = lacksMajority && !local && !isReceivingLog
 	if answer.NoMajority {
 		answer.Warnings = append(answer.Warnings,
@@ -256,7 +257,8 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	if state.Ready {
 		state.Condition, state.Note = s.remark(own)
 	}
-	state.Note, state.ToldToStop = s.withStopNote(state.Note), s.toldToStop.Load()
+	state.Note = s.withStopNote(state.Note)
+	state.ToldToStop = s.toldToStop.Load()
 	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
 	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex
 	if own.LastContact >= 0 {
@@ -297,7 +299,8 @@ func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
 	var term uint64
 	for _, l := range c.Leaderships {
 		if !l.Resumed && l.Term != term {
-			changes, term = changes+1, l.Term
+			changes++
+			term = l.Term
 		}
 	}
 	return changes

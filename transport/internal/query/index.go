@@ -16,8 +16,8 @@ const messageNames, fileNames = "~1", "~2"
 // The memory that an index counts for each of its own records.
 const bytesPerSource, bytesPerDocument, bytesPerID, bytesPerDependents = 32, 33, 4, 64
 
-// The journal is a board's list of changed records in memory, from which an index catches up. An index keeps the part that it has
-// not read yet alive. It gives that part up when it exceeds both shortJournalBytes and 1/journalShare of the index's own memory.
+// The journal is a board's list of changed records, from which an index catches up. The part that an index has not read yet stays
+// in memory. The index gives that part up when the part exceeds both shortJournalBytes and 1/journalShare of the index's own memory.
 const journalShare, shortJournalBytes = 16, 64 << 10
 
 // An index has the words of one board at one log index, and what else a search must know of each record.
@@ -32,7 +32,7 @@ type index struct {
 	documents  []document // by the ids that words gives them
 	names      *rank.Names
 	sources    []source            // by the numbers that names gives them
-	dependents map[uint32][]uint32 // by source: documents of other sources, whose flags depend on it
+	dependents map[uint32][]uint32 // maps a source to the documents of other sources whose flags depend on that source
 	listed     int                 // the capacity of all lists of documents
 
 	everything rank.Selection // the documents of the usual search, which has no pattern and no key scope
@@ -104,10 +104,10 @@ const (
 	docRemoved                  // gone from the board; compact frees it
 	docArchived                 // an archived message
 	docTriggered                // the input of a triggered item
-	docWithheld                 // the second document of such an input
+	docWithheld                 // the second document of a triggered item's input
 	docViewed                   // a view may show it: it is current, and not invalidated
-	docCopy                     // such an input that only repeats its cause
-	docCauseDeleted             // such an input whose cause has been deleted
+	docCopy                     // a triggered item's input that only repeats its cause
+	docCauseDeleted             // a triggered item's input whose cause has been deleted
 )
 
 func messageName(n uint64) string {

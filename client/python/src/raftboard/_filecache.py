@@ -34,8 +34,10 @@ class Cached:
     def fill(self, source: IO[bytes]) -> None:
         """Store a copy. If the disk refuses, that only costs another download."""
         with suppress(OSError), ExitStack() as closing:
-            _copy(source, file := closing.enter_context(tempfile.TemporaryFile()))
-            self.file, _ = file, closing.pop_all()
+            file = closing.enter_context(tempfile.TemporaryFile())
+            _copy(source, file)
+            closing.pop_all()  # The copy has succeeded, so the file stays open.
+            self.file = file
 
 
 def _copy(source: IO[bytes], target: IO[bytes]) -> None:
@@ -58,7 +60,8 @@ class FileCache:
         with self._lock:
             if file.sha256 not in self._entries and not self._make_room(file.size):
                 return None, False
-            entry = self._entries[file.sha256] = self._entries.pop(file.sha256, Cached(file.size))
+            entry = self._entries.pop(file.sha256, Cached(file.size))
+            self._entries[file.sha256] = entry  # This moves it to the end.
             if entry.busy:
                 return None, True
             entry.busy = True
@@ -72,8 +75,8 @@ class FileCache:
                 return False
             # If the cache has too many bytes, drop the oldest file. If it has only too many files, drop the smallest
             # of the older half.
-            older = idle[: 1 if used + size > limit else (len(idle) + 1) // 2]
-            used -= self._drop(min(older, key=lambda sha256: self._entries[sha256].size))
+            candidates = idle[:1] if used + size > limit else idle[: (len(idle) + 1) // 2]
+            used -= self._drop(min(candidates, key=lambda sha256: self._entries[sha256].size))
         return True
 
     def _idle(self) -> list[str]:

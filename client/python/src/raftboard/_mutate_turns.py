@@ -17,7 +17,8 @@ MAX_STANDSTILL = 10.0  # When a line has not moved for so long, all who wait in 
 
 Place = tuple[Engine, str, str]  # The engine, the board and the key. A forked child has its own engine.
 
-_lines: dict[Place, "_Line"] = {}  # Only the engine touches these.
+_lines: dict[Place, "_Line"] = {}  # Only the engine, which runs the client's event loop, touches these.
+# The turns of the calls of `mutate` inside which the present code runs.
 _enclosing: ContextVar[tuple["_Turn", ...]] = ContextVar("raftboard_turns", default=())
 
 
@@ -62,7 +63,8 @@ class _Turn:
         if not line.turns:
             return line.dissolve()
         line.turns[0].begun.set()
-        if answered and self.begun.is_set():
+        had_its_turn = self.begun.is_set()
+        if answered and had_its_turn:
             line.note_progress()
 
 

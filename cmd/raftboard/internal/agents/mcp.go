@@ -85,7 +85,7 @@ board, name and credentials from the worker's variables, whatever its own flags 
 }
 
 func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*mcp.Bridge, error) {
-	item, err := a.adoptItem(fs)
+	item, err := a.adoptItem(fs) // nil unless a worker has started the agent for an item
 	if err = cmp.Or(o.check(fs), err); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,8 @@ func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*
 	}
 	if item != nil {
 		o.agent = ""
-	} else if a.g.As+o.agent == "" && !a.g.HasCredential() {
+	} else if a.g.As == "" && o.agent == "" && !a.g.HasCredential() {
+		// Nothing names the agent, so the bridge makes up a name from that of the user.
 		user, err := a.g.WhoAmI()
 		if err != nil {
 			return nil, err
@@ -105,7 +106,8 @@ func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*
 	if err != nil {
 		return nil, err
 	}
-	cfg.Name, cfg.User = "raftboard-mcp/"+a.version, cmp.Or(a.g.AsName(), o.agent, cfg.User)
+	cfg.Name = "raftboard-mcp/" + a.version
+	cfg.User = cmp.Or(a.g.AsName(), o.agent, cfg.User)
 	if err := a.remote.FollowMembers(ctx, cfg); err != nil {
 		return nil, err
 	}

@@ -12,11 +12,12 @@ import (
 // answer forbidden. A host that calls --url may get another token, so that case gets only a warning.
 func (a *app) checkLoginMayActAs(ctx context.Context, o mcpConfigOptions) error {
 	p, name := a.g.ProfileInUse(), a.g.AsName()
-	if p == nil || a.g.TokenFile != p.TokenFile() {
+	if usesProfileToken := p != nil && a.g.TokenFile == p.TokenFile(); !usesProfileToken {
 		return nil
 	}
 	actsAsOther := name != "" && name != p.Principal
-	hookCallsBridge := o.hook && o.url == "" // the bridge has a configuration of its own
+	// A hook without --url calls the bridge, the agent's local MCP server, which gets its name from its own configuration.
+	hookCallsBridge := o.hook && o.url == ""
 	if !actsAsOther || hookCallsBridge {
 		return nil
 	}

@@ -60,11 +60,12 @@ func (r *reader) neededID(line int, element part) (string, error) {
 	if element.text[0] != '{' {
 		return render.Raw(element.text).Text(), nil
 	}
-	if kind, found := element.find("type"); found &&
-		slices.Contains([]string{"related", "relatesto", "discoveredfrom", "parentchild"}, foldName(render.Raw(kind.text).Text())) {
+	looseTypes := []string{"related", "relatesto", "discoveredfrom", "parentchild"}
+	if kind, found := element.find("type"); found && slices.Contains(looseTypes, foldName(render.Raw(kind.text).Text())) {
 		r.looseLinks.add(line)
 		return "", nil
 	}
+	// These fields may hold the id, the likeliest first. If the file has a column of ids, its name is tried before "key".
 	names := []string{"depends_on_id", "depends_on", "key", "id"}
 	if r.id.seen {
 		names = slices.Insert(names, 2, r.id.name)
@@ -74,6 +75,7 @@ func (r *reader) neededID(line int, element part) (string, error) {
 			return render.Raw(id.text).Text(), nil
 		}
 	}
+	// The only field of an object is the id, whatever its name.
 	if _, values := fieldsOf(element, nil); len(values) == 1 {
 		return render.Raw(values[0]).Text(), nil
 	}
@@ -83,7 +85,8 @@ func (r *reader) neededID(line int, element part) (string, error) {
 // resolveNeeds replaces the ids in the items' needs and after with keys. It runs after the last row,
 // because a row may need a later one.
 func (r *reader) resolveNeeds() error {
-	// An id fills the key's only placeholder, unless the ids come from a column that the key does not use.
+	// --key is a template with a placeholder for each of keyColumns. If it has only one, an id can be turned into a key by filling
+	// that placeholder. That does not work if the file has a column of ids (r.id.seen) that the template does not use.
 	fillsKey := len(r.keyColumns) == 1 && (r.keyColumns[0] == r.id || !r.id.seen)
 	if fillsKey {
 		key := r.opts.Key // a copy, so that the closure below does not keep r in memory

@@ -29,6 +29,7 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		}
 		err = cmp.Or(err, userfile.CheckText(what, f.Value.String()))
 	})
+	// The usage line has the command's name, and then a placeholder for each argument. The last one stands for all further arguments.
 	placeholders := strings.Fields(cmd.Use)[1:]
 	// Drop the arguments that need no check. Those of a child's command line (CMD in the usage) are among them.
 	switch {
@@ -44,9 +45,9 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		if len(placeholders) > 0 {
 			placeholder = strings.Trim(placeholders[min(i, len(placeholders)-1)], "[]…")
 		}
-		// The code that reads such a value checks it.
-		isValue := strings.Contains(placeholder, "@FILE")
-		if !isValue && !strings.HasPrefix(placeholder, "FILE") && !strings.HasPrefix(arg, "@") {
+		isValue := strings.Contains(placeholder, "@FILE") // the code that reads such a value checks it
+		isFileName := strings.HasPrefix(placeholder, "FILE") || strings.HasPrefix(arg, "@")
+		if !isValue && !isFileName {
 			err = cmp.Or(err, userfile.CheckText(fmt.Sprintf("argument %d (%s)", i+1, placeholder), arg))
 		}
 	}
@@ -64,8 +65,9 @@ func TakingAnyBytes(c *cobra.Command) *cobra.Command {
 // mayNameFile tells whether a flag takes a local path in some command, and so may hold any bytes. Where a flag of that
 // name takes text, as in watch --to, the client refuses bad bytes later.
 func mayNameFile(flag string) bool {
+	lastWord := flag[strings.LastIndexByte(flag, '-')+1:] // "file" for --token-file
 	return slices.Contains([]string{"acks", "attach", "ca", "cacert", "cert", "dir", "download", "exec", "file", "from", "hooks", "import", "key", "out",
-		"result", "schema", "to", "value"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"
+		"result", "schema", "to", "value"}, lastWord) && flag != "results-key"
 }
 
 func First(args []string) string {

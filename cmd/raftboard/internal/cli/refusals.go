@@ -60,18 +60,18 @@ func Refusal(code boardpb.Code, message, hint string) error {
 	return &exitcode.Refused{Result: &boardpb.Result{Code: code, Message: message, Hint: hint}}
 }
 
-// WithinKeys improves the hint if a command without a pattern, which means all keys, was refused because the credential
-// reaches only some. The new hint names one of those patterns. example is a template of the command, with one argument.
+// WithinKeys improves the hint of a command that was given no pattern. Such a command means all keys, so it is refused if the
+// credential is limited to some patterns. The new hint names the first of them. example is a template of the command, with one argument.
 func (rem *Remote) WithinKeys(ctx context.Context, example string, args []string, err error) error {
 	if len(args) > 0 || exitcode.From(err) != exitcode.Forbidden {
 		return err
 	}
-	you, unknown := rem.Conn.Cluster().WhoAmI(ctx)
-	if unknown != nil {
+	you, lookupErr := rem.Conn.Cluster().WhoAmI(ctx)
+	if lookupErr != nil {
 		return err
 	}
-	own, _, unknown := rem.Conn.OwnCredential(ctx, you)
-	if unknown != nil || len(own.GetKeys()) == 0 {
+	own, _, lookupErr := rem.Conn.OwnCredential(ctx, you)
+	if lookupErr != nil || len(own.GetKeys()) == 0 {
 		return err
 	}
 	if reachesBoard := len(own.Boards) == 0 || slices.Contains(own.Boards, rem.g.Board); !reachesBoard {

@@ -22,8 +22,8 @@ func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) 
 	}
 	if generation := cmp.Or(set.GetGeneration(), add.GetGeneration()); generation != 0 {
 		write.Lease = &boardpb.LeaseRef{Key: write.Key, Generation: generation}
-		// The upload renews the lease while it runs. Only the loop that holds a lease can do that, so this needs --loop.
 	} else if a.g.Loop != "" {
+		// The upload renews the lease of --for-claim. Only the loop (the session) that holds a lease can do that, so this needs --loop.
 		write.Lease = cmp.Or(set.GetForClaim(), add.GetForClaim())
 	}
 	files, err := write.Upload(ctx, a.remote, a.console)
@@ -38,6 +38,7 @@ func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) 
 // versionsToFetch returns the versions whose attached files --download fetches. For most keys that is the version that get has read. For
 // an append key it is every entry that has files, the newest first.
 func (a *app) versionsToFetch(ctx context.Context, b *client.Board, got *wirepb.GetAnswer, opts client.ReadOptions) (versions []transfer.Version, err error) {
+	// The entry that get has read serves as the first page. Only an append key has a count above 1, and so further pages.
 	page := &wirepb.HistoryAnswer{Entries: []*boardpb.Entry{got.GetEntry()}, HasMore: got.GetCount() > 1}
 	for {
 		marks := jsonform.MarksByRef(page.Marks)

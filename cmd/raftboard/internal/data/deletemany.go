@@ -38,7 +38,8 @@ type doomedKey struct {
 }
 
 func (a *app) deleteMatches(ctx context.Context, pattern string) error {
-	d, progress := &deletion{app: a, firstSpared: []render.Object{}}, a.console.NewProgressLine()
+	d := &deletion{app: a, firstSpared: []render.Object{}}
+	progress := a.console.NewProgressLine()
 	err := a.eachPage(ctx, pattern, func(keys []*wirepb.ListItem, firstRev uint64) error {
 		progress.Update("deleted %s so far", cli.CountOf(d.deleted, "key"))
 		return d.deletePage(ctx, keys, firstRev)
@@ -65,7 +66,8 @@ func (d *deletion) deletePage(ctx context.Context, listed []*wirepb.ListItem, fi
 	}
 	batches := slices.Collect(slices.Chunk(unanswered(keys), state.MaxTxn))
 	err := concurrent.Each(len(batches), len(batches), func(i int) error { return d.deleteTogether(ctx, batches[i]) })
-	if rest := unanswered(keys); err == nil {
+	if err == nil {
+		rest := unanswered(keys) // the keys of the batches that the board has refused
 		err = concurrent.Each(len(rest), singleDeletesAtOnce, func(i int) error { return d.deleteAlone(ctx, rest[i]) })
 	}
 	for _, key := range keys {
@@ -130,7 +132,7 @@ func concernsOneKey(err error) bool {
 
 func (d *deletion) count(key *doomedKey) error {
 	switch r := key.answer; {
-	case r == nil:
+	case r == nil: // an error has ended the command before this key got an answer
 	case r.Outcome == boardpb.Outcome_OUTCOME_OK:
 		d.deleted++
 		return d.printName(key.op.Key)

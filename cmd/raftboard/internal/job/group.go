@@ -96,8 +96,8 @@ type Process struct {
 	Forget func()
 }
 
-// Start starts a command under the guard. It gets no controlling terminal, so a password prompt fails
-// instead of suspending the command for ever. The caller must call Wait.
+// Start starts a command under the guard, which kills the command's processes if this process dies. The command gets no
+// controlling terminal, so a password prompt fails instead of suspending it for ever. The caller must call Wait.
 func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{census: &g.census, tree: tree{mark: strconv.FormatUint(rand.Uint64(), 36)}}
 	if cmd.Env == nil {
@@ -108,7 +108,9 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.running, p.group, p.tree.leader = running, running.Group, cmd.Process.Pid
+	p.running = running
+	p.group = running.Group
+	p.tree.leader = cmd.Process.Pid
 	p.Forget = g.watch(&p.tree)
 	return p, nil
 }
@@ -127,12 +129,13 @@ func (p *Process) Wait(ctx context.Context) error {
 	})
 	err := AsExitError(p.running.Wait())
 	close(ended)
-	if !unhook() {
+	if stopHasBegun := !unhook(); stopHasBegun {
 		<-stopped
 		return &StoppedError{Cause: context.Cause(ctx), survivors: slices.DeleteFunc(p.tree.members, func(m platform.Process) bool { return !m.Runs() })}
 	}
 	if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
-		await(time.Now().Add(killAfter), p.group.Empty) // a service manager may have signalled every process
+		// Somebody else has sent the SIGTERM. A service manager sends it to every process, so give the others time to end too.
+		await(time.Now().Add(killAfter), p.group.Empty)
 	}
 	return err
 }

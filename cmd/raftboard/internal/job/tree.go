@@ -24,14 +24,14 @@ type tree struct {
 
 // find brings the members up to date.
 func (t *tree) find(all []markedProcess) {
-	known := map[int]uint64{}
+	beganByID := map[int]uint64{} // the start time tells a member from a new process with the same id
 	for _, p := range t.members {
-		known[p.ID] = p.Began
+		beganByID[p.ID] = p.Began
 	}
-	var next []platform.Process
-	below := map[int][]platform.Process{}
+	var next []platform.Process           // the members that have yet to be added
+	below := map[int][]platform.Process{} // the undecided processes, by the ids of their parent and of their session's leader
 	for _, p := range all {
-		began, wasMember := known[p.ID]
+		began, wasMember := beganByID[p.ID]
 		switch {
 		// The process belongs to another command.
 		case p.marked && p.mark != t.mark:
@@ -44,9 +44,14 @@ func (t *tree) find(all []markedProcess) {
 		}
 	}
 	t.members = nil
-	for seen := map[int]bool{}; len(next) > 0; next = next[1:] {
-		if p := next[0]; !seen[p.ID] {
-			seen[p.ID], t.members, next = true, append(t.members, p), append(next, below[p.ID]...)
+	seen := map[int]bool{}
+	for len(next) > 0 {
+		p := next[0]
+		next = next[1:]
+		if !seen[p.ID] {
+			seen[p.ID] = true
+			t.members = append(t.members, p)
+			next = append(next, below[p.ID]...)
 		}
 	}
 }
@@ -111,7 +116,7 @@ type markedProcess struct {
 	marked bool
 }
 
-// census lists the processes that are no older than this one. Commands that are stopped together share a list.
+// census lists the processes that are no older than the present process. Commands that are stopped together share a list.
 type census struct {
 	mu    sync.Mutex
 	began time.Time

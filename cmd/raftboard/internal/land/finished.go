@@ -51,25 +51,34 @@ func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
 	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
 }
 
+// pushFinished pushes the commit to its ref on the remote. Until then, the note says that only this host has the commit.
 func (a *attempt) pushFinished(ctx context.Context) error {
 	t := a.tree
-	a.note.Commit, a.note.Ref, a.note.OnlyOn = t.Commit, t.Ref, client.ThisProcess().Host
+	a.note.Commit, a.note.Ref = t.Commit, t.Ref
+	a.note.OnlyOn = client.ThisProcess().Host
 	if a.clone.remote == "" {
 		return nil
 	}
-	there, err := t.isShared(ctx)
-	if err == nil && !there {
-		a.note.Next.Unpushed = true
-		if err = a.resumeReview(ctx, a.note.Next); err == nil { // tell the board first: the push may take long, and a worker in this clone can land the work without it
-			err = a.sideHooks.run(func() error { return a.push(ctx, t.Commit, t.Ref) })
-		}
-	}
+	isOnRemote, err := t.isShared(ctx)
 	if err != nil {
 		return err
 	}
-	a.note.OnlyOn, a.note.Next.Unpushed, t.shared = "", false, t.Commit
+	if !isOnRemote {
+		// Tell the board first: the push may take long, and a worker in this clone can land the work without it.
+		a.note.Next.Unpushed = true
+		if err := a.resumeReview(ctx, a.note.Next); err != nil {
+			return err
+		}
+		if err := a.sideHooks.run(func() error { return a.push(ctx, t.Commit, t.Ref) }); err != nil {
+			return err
+		}
+	}
+	// The remote has the commit now.
+	a.note.OnlyOn = ""
+	a.note.Next.Unpushed = false
+	t.shared = t.Commit
 	if t.InUse {
-		a.passingRefs[t.Ref] = true
+		a.passingRefs[t.Ref] = true // the ref is deleted from the remote once the work has landed
 	}
 	return nil
 }
@@ -98,7 +107,9 @@ func (a *attempt) offerFinished(ctx context.Context) error {
 	} else if len(a.tree.Merged) > 0 {
 		next.Form = landnote.Merge
 	}
-	next.FinishedFor, next.Ignored = a.taskHash()+next.Form, a.note.Ignored
+	// FinishedFor says that the work only has to land, as long as the task stays the same.
+	next.FinishedFor = a.taskHash() + next.Form
+	next.Ignored = a.note.Ignored
 	a.note.Next = next
 	return nil
 }
@@ -124,7 +135,9 @@ func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
 func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*boardpb.TxnOp) error {
 	note := landnote.Note{Branch: a.Name, Stage: landnote.Unchanged, Ignored: a.note.Ignored}
 	if commit != "" {
-		note.Stage, note.Commit, note.Files, note.FilesChanged = landnote.Landed, commit, a.note.Files, a.note.FilesChanged
+		note.Stage = landnote.Landed
+		note.Commit = commit
+		note.Files, note.FilesChanged = a.note.Files, a.note.FilesChanged
 	}
 	ops := append([]*boardpb.TxnOp{a.id.review(boardpb.ReviewStep_REVIEW_STEP_END, note)}, moveTip...)
 	err := a.retryOnBoard(ctx, func() error {
@@ -133,8 +146,11 @@ func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*board
 		a.inDoubt = a.inDoubt || unanswered
 		return err
 	})
+	// A try that got no answer may have completed the item, in which case the later tries were refused.
 	if err == nil || a.inDoubt && a.wasCompletedWith(ctx, commit) {
-		a.landed.CompareAndSwap(false, commit != "")
+		if commit != "" {
+			a.landed.Store(true)
+		}
 		return nil
 	}
 	if a.dropMissingCite(err) {

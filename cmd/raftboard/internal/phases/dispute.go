@@ -68,7 +68,8 @@ raftboard phase write scope '{"summary":"ok"}' --read 0
 raftboard phase resolve scope '{"summary":"no"}' --read 0 --seen 1 --strategy local`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			local, err := []byte("{}"), error(nil)
+			var err error
+			local := []byte("{}")
 			if len(args) == 2 || strategy != "remote" { // the strategy "remote" needs no local data
 				local, err = value.Read(a.console.In, args[1:])
 			}
@@ -149,8 +150,7 @@ raftboard phase settle "$(raftboard phase conflicts budget -o name)" --keep`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			given := len(args) == 2 || value.File != ""
-			// Exactly one of DATA and --keep is required.
-			if op.KeepCurrent == given {
+			if bothOrNeither := op.KeepCurrent == given; bothOrNeither {
 				return exitcode.Usagef(a.console.Hint("{phase-keep $id}", args[0]), "give either DATA or --keep")
 			}
 			if given {

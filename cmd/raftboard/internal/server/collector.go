@@ -53,7 +53,8 @@ type pace struct {
 // more of the heap alive, and a fixed percentage would let it grow up to the limit.
 func (p *pace) percent(now time.Time, allocated, live, boards uint64) int {
 	if enough := allocated-p.allocated >= busyBytes; enough || now.Sub(p.since) >= busyWindow {
-		p.busy, p.since, p.allocated = enough, now, allocated
+		p.busy = enough
+		p.since, p.allocated = now, allocated // a new window begins
 	}
 	if !p.busy {
 		return usualPercent
@@ -108,17 +109,20 @@ func (p *pace) run(ctx context.Context, boards func() uint64) {
 		{Name: "/memory/classes/heap/objects:bytes"}}
 	rest := restWatch{lastActive: time.Now()}
 	tick := time.Tick(paceEvery)
-	for set := rarePercent; ; {
+	current := rarePercent
+	for {
 		metrics.Read(s)
-		allocated, live, heap := s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64(), s[3].Value.Uint64()
+		allocated := s[0].Value.Uint64()
+		live := s[1].Value.Uint64() + s[2].Value.Uint64() // Go applies the percentage to the stacks too
+		heap := s[3].Value.Uint64()
 		now, stored := time.Now(), boards()
 		want := p.percent(now, allocated, live, stored)
 		if rest.mayRest(now, p.busy, stored, live, heap) {
 			want = collectorOff
 		}
-		if want != set {
-			set = want
-			debug.SetGCPercent(set) // it stops the world
+		if want != current { // SetGCPercent stops the world, so call it only for a change
+			current = want
+			debug.SetGCPercent(current)
 		}
 		select {
 		case <-ctx.Done():

@@ -14,12 +14,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Write describes a write of one key that is about to get files.
+// Write describes a write of one key, before its attached files are uploaded.
 type Write struct {
 	Key      string
 	Files    []File
 	Kept     []*boardpb.Attachment // the files that it carries over from the version before
-	Lease    *boardpb.LeaseRef     // that the write needs, or nil
+	Lease    *boardpb.LeaseRef     // the lease that the write needs, or nil
 	Patience time.Duration         // see Uploader
 	DryRun   bool                  // only check
 }
@@ -40,7 +40,8 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	}
 	u := NewUploader(console, b, described.GetHead().GetSettings())
 	u.Patience = w.Patience
-	uploads := u.Add(w.Files, false)
+	const onlyHash = false
+	uploads := u.Add(w.Files, onlyHash)
 	if err := u.CheckSizes(w.Files, w.Kept...); err != nil {
 		return nil, err
 	}
@@ -58,7 +59,9 @@ func (w Write) Upload(ctx context.Context, remote *cli.Remote, console *cli.Cons
 	if err != nil {
 		return nil, err
 	}
-	defer u.Start(ctx)()
+	stopUploads := u.Start(ctx)
+	defer stopUploads()
+	// A goroutine waits for the uploads, and then ends the context sending. Until then, the loop below renews the lease.
 	sending, sent := context.WithCancel(ctx)
 	var stored []*boardpb.Attachment
 	ended := concurrent.Start(func() (err error) {

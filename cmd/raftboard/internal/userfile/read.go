@@ -35,7 +35,7 @@ type Reader struct {
 	stdin   io.Reader   // nil once it is in use
 	waiting atomic.Bool // stdin is open and has not ended
 
-	warnOfPipe func(text string) // nil unless DoubtStdin was called
+	warnOfPipe func(text string) // warns that the shell's pipe may have changed the input; nil unless DoubtStdin was called
 }
 
 // NewReader returns a Reader that stops waiting for stdin when ctx ends.
@@ -90,6 +90,7 @@ func (r *Reader) openStdin() (io.ReadCloser, error) {
 		if letters.mayHaveLostLetters() {
 			r.warnOfPipe(lostLetterWarning)
 		}
+		// If the context has ended first, waiting stays set, so that Interrupted reports it.
 		r.waiting.Store(r.ctx.Err() != nil)
 		in.CloseWithError(err)
 	}()
@@ -135,7 +136,7 @@ func Decoded(in io.Reader) io.Reader {
 	buffered := bufio.NewReader(in)
 	head, _ := buffered.Peek(4) // the next read meets the error again
 	switch enc := MarkedEncoding(string(head)); enc {
-	case nil:
+	case nil: // there is no mark
 	case unicode.UTF8: // its decoder would hide invalid bytes
 		_, _ = buffered.Discard(len(byteOrderMark))
 	default:
@@ -161,7 +162,10 @@ func MarkedEncoding(text string) encoding.Encoding {
 // text, which may be a secret.
 func CheckText(what, text string) error {
 	for at, c := range text {
-		if c == 0 || c == utf8.RuneError && !strings.HasPrefix(text[at:], "\ufffd") {
+		// range gives RuneError for an invalid byte, but also for the valid character U+FFFD.
+		isInvalid := c == utf8.RuneError && !strings.HasPrefix(text[at:], "\ufffd")
+		if c == 0 || isInvalid {
+			// Guess the encoding for the hint. A NUL, or a byte order mark other than that of UTF-8, suggests UTF-16.
 			from := "windows-1252"
 			if enc := MarkedEncoding(text); c == 0 || enc != nil && enc != unicode.UTF8 {
 				from = "utf-16"

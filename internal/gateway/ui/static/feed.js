@@ -63,6 +63,7 @@ async function readWindow(get, filter, from, to) {
  * @returns {Promise<Tail>}
  */
 export async function readTail(get, filter, head, previous) {
+  // The revisions above `floor` and up to `to` have yet to be read.
   let floor = previous?.head ?? 0;
   let oldestKept = previous?.oldestKept;
   let to = head;
@@ -72,9 +73,13 @@ export async function readTail(get, filter, head, previous) {
     width = Math.min(width, to - floor);
     try {
       const events = await readWindow(get, filter, to - width + 1, to);
-      if (events) to -= width;
-      found.push(...(events ?? []));
-      width = Math.ceil(events ? width * 4 : width / 8);
+      if (events) {
+        found.push(...events);
+        to -= width;
+        width *= 4;
+      } else {
+        width = Math.ceil(width / 8);
+      }
     } catch (error) {
       // If the board has dropped the events of this window, its refusal names the oldest revision that it still has.
       oldestKept = asProblem(error).body.oldest_rev;
@@ -85,8 +90,9 @@ export async function readTail(get, filter, head, previous) {
   // If we have read back as far as the previous result, its events follow ours without a gap.
   const joins = to === previous?.head;
   if (joins) found.push(...previous.events);
-  const last = found[PAGE - 1]?.rev ?? 0;
-  const events = found.filter((event) => event.rev >= last);
+  // Cut the list after one page, but not within a revision.
+  const oldestShown = found[PAGE - 1]?.rev ?? 0;
+  const events = found.filter((event) => event.rev >= oldestShown);
   const leavesSomeOut = to > floor || events.length < found.length;
   return { events, head, oldestKept, more: leavesSomeOut || (joins && previous.more) };
 }

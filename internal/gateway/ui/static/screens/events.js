@@ -21,8 +21,19 @@ function folded(events, least) {
   return events.flatMap((e) => {
     const series = ["claim", "reclaim", "fail", "park"].includes(e.kind) && seriesOf.get(attempt(e));
     if (!series) return [e];
+    // The newest failure becomes the row of its series. The row stands for many attempts, so it shows no generation.
     return e === series[0] ? [{ ...e, generation: 0, series }] : [];
   });
+}
+
+/** @param {BoardEvent & {series?: BoardEvent[]}} e */
+function keyCell(e) {
+  if (e.series) {
+    // The parameter `each` turns the folding off.
+    return html`<a href=${hrefWith({ each: 1, before: e.rev + 1 })}>${plural(e.series.length, "failed attempt")}</a>`;
+  }
+  const concernsItems = ["queue_set", ...KINDS.triggers].includes(e.kind);
+  return concernsItems ? itemsLink(e.key ?? "") : refLink(e.key);
 }
 
 export function Events() {
@@ -47,16 +58,7 @@ export function Events() {
             (e) => `${e.rev}.${e.sub}`,
             [
               ["Event", (e) => badge(e.kind), "status"],
-              [
-                "Key",
-                (e) =>
-                  e.series
-                    ? html`<a href=${hrefWith({ each: 1, before: e.rev + 1 })}>${plural(e.series.length, "failed attempt")}</a>`
-                    : ["queue_set", ...KINDS.triggers].includes(e.kind)
-                      ? itemsLink(e.key ?? "")
-                      : refLink(e.key),
-                "name",
-              ],
+              ["Key", keyCell, "name"],
               ["By", (e) => (e.series ? plural(new Set(e.series.map((one) => one.author)).size, "worker") : e.author)],
               [
                 "Details",
