@@ -58,22 +58,30 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A client that runs inside a node calls that node directly. Any other client downloads over gRPC. In the direct call, an error
-	// of take has priority over the node's refusal.
-	if node, inside := d.b.c.node.(inprocess.Transfers); !inside {
+	if node, inside := d.b.c.node.(inprocess.Transfers); inside {
+		err = d.runInProcess(ctx, node)
+	} else {
 		err = d.b.runTransfer(ctx, d.b.c.downloads, d.try)
-	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
-		if err == nil {
-			err = d.take(m)
-		}
-		return err
-	}); res != nil && err == nil {
-		err = &Error{Result: res}
 	}
 	if !d.whole {
 		return nil, cmp.Or(err, io.ErrUnexpectedEOF)
 	}
 	return d.file, nil
+}
+
+// runInProcess downloads without gRPC, from the node inside which this client runs. An error of take wins over the node's refusal.
+func (d *download) runInProcess(ctx context.Context, node inprocess.Transfers) error {
+	var err error
+	refused := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
+		if err == nil {
+			err = d.take(m)
+		}
+		return err
+	})
+	if refused != nil && err == nil {
+		return &Error{Result: refused}
+	}
+	return err
 }
 
 // downloadStream receives every message into the same buffer.
@@ -115,7 +123,7 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	case m.Attachment != nil && d.file == nil:
 		d.file, d.ref = m.Attachment, m.Ref
 		rest := d.file.Size - min(d.offset, d.file.Size)
-		d.left = min(cmp.Or(d.left, rest), rest)
+		d.left = min(cmp.Or(d.left, rest), rest) // a requested length of 0 means all the rest
 		if d.left == d.file.Size {
 			d.sum = transfer.NewHasher()
 		}
@@ -138,7 +146,9 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 			return err
 		}
 	}
-	d.offset, d.left, d.whole = d.offset+n, d.left-n, n == d.left
+	d.offset += n
+	d.left -= n
+	d.whole = d.left == 0
 	d.opts.progress(d.name, int64(d.offset), int64(d.file.Size))
 	return nil
 }

@@ -95,6 +95,7 @@ type upload struct {
 }
 
 // try uploads the rest of the file to one node. A second goroutine sends the data, and this one reads the confirmations.
+// The leg g holds the connection and the state of this try.
 func (u *upload) try(ctx context.Context, g *leg) error {
 	stream, err := g.node.Upload(ctx)
 	if err != nil {
@@ -103,11 +104,11 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	// If Send fails, Recv reports the failure.
 	_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{
 		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume}})
-	var flow *transfer.Flow
-	var received int64
-	var movedAt time.Time
-	// confirmed wakes the sending goroutine. sent waits for that goroutine, once it has been started, and returns its error.
-	confirmed, sent := make(chan struct{}, 1), func() error { return nil }
+	var flow *transfer.Flow                    // paces the sending; nil until the node accepts the upload
+	var received int64                         // the bytes that the node has confirmed
+	var movedAt time.Time                      // when the node accepted the upload, or last confirmed more bytes
+	confirmed := make(chan struct{}, 1)        // wakes the sending goroutine
+	awaitSender := func() error { return nil } // waits for that goroutine, once it has been started, and returns its error
 	err = receiveAll(g, stream, func(m *wirepb.UploadResponse) (bool, error) {
 		if m.Attachment != nil {
 			u.stored = m.Attachment
@@ -115,21 +116,23 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		}
 		before := received
 		if m.Accepted {
-			u.resume, received = cmp.Or(m.Resume, u.resume), max(received, int64(m.Received))
+			u.resume = cmp.Or(m.Resume, u.resume)
+			received = max(received, int64(m.Received))
 			if flow == nil || received > before {
 				movedAt = time.Now()
 			}
 			// The node has just accepted the upload, so sending begins after the bytes that it has stored.
 			if flow == nil {
 				flow = g.window.Open(int64(m.Stored))
-				sent = concurrent.Start(func() error { return u.send(ctx, g, stream, flow, int64(m.Stored), confirmed) })
+				awaitSender = concurrent.Start(func() error { return u.send(ctx, g, stream, flow, int64(m.Stored), confirmed) })
 			}
 			flow.Confirm(received)
 			concurrent.Notify(confirmed)
 		}
 		if received > u.furthest {
+			u.furthest = received
+			g.advanced = true
 			// Progress stops short of the total here. Upload reports the total once the file is stored.
-			u.furthest, g.advanced = received, true
 			if received < u.size {
 				u.opts.progress(u.name, received, u.size)
 			}
@@ -138,14 +141,17 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		// of the same content, to see whether that copy is sound.
 		return received > before || received == u.size, nil
 	})
-	g.end(nil)
-	readFailure := sent()
+	g.end(nil) // cancels the context of this try, which stops the sending goroutine
+	readFailure := awaitSender()
 	if flow != nil {
 		flow.Close()
-		g.flowing = time.Since(movedAt) < transferSilence
+		g.flowing = time.Since(movedAt) < transferSilence // the node did not hang before the end
 	}
-	if readFailure != nil || u.stored != nil {
+	if readFailure != nil {
 		return readFailure
+	}
+	if u.stored != nil { // receiveAll returns an error even after a success
+		return nil
 	}
 	// The node cannot resume the upload, so the next try starts from the beginning.
 	if errors.Is(err, ErrNotFound) && resultOf(err).Field == "resume" {

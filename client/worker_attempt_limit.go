@@ -78,8 +78,8 @@ func (w *worker) mayBeLast(lease *Lease) bool {
 	return w.opts.RetryFor > 0 || w.isLast(lease)
 }
 
-// ignoresClaimLimit tells whether a release must not park its item, although the claim's attempt limit is reached.
-// A worker's limit is only for failures.
+// ignoresClaimLimit tells whether the board should disregard the claim's attempt limit for this release. A worker's limit is meant
+// only for failures, so a release on the last attempt must not park the item.
 func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
 	return op.IgnoreClaimLimit || l.onLastTry(op)
 }

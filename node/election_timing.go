@@ -34,18 +34,20 @@ const (
 
 // withDefaults chooses the timeouts that were not given, so that lease <= heartbeat <= election holds.
 func (t Timing) withDefaults() Timing {
-	longest := min(safeTimeout, cmp.Or(t.Election, safeTimeout))
+	// A heartbeat timeout that was not given is longestHeartbeat, unless the given lease is longer still.
+	longestHeartbeat := min(safeTimeout, cmp.Or(t.Election, safeTimeout))
 	if t.Lease != 0 { // raft's heartbeats renew the lease, and get rarer as their timeout grows
-		longest = min(longest, max(2*t.Lease, leastPatience))
+		longestHeartbeat = min(longestHeartbeat, max(2*t.Lease, leastPatience))
 	}
-	t.Heartbeat = cmp.Or(t.Heartbeat, max(t.Lease, longest))
+	t.Heartbeat = cmp.Or(t.Heartbeat, max(t.Lease, longestHeartbeat))
 	t.Election = cmp.Or(t.Election, max(t.Heartbeat, leastPatience))
 	t.Lease = cmp.Or(t.Lease, min(t.Heartbeat, safeTimeout))
 	t.Commit = cmp.Or(t.Commit, DefaultTiming().Commit)
 	return t
 }
 
-// nearPatience is what patience (below) would be on a network without delay.
+// nearPatience is what patience (below) would be on a network without delay. n.given has the operator's own timeouts, and
+// n.cfg.Timing has them with the defaults filled in.
 func (n *Node) nearPatience() time.Duration {
 	return cmp.Or(n.given.Heartbeat, min(leastPatience, n.cfg.Timing.Heartbeat))
 }

@@ -12,7 +12,7 @@ import (
 // as Raft would at a full queue.
 const (
 	maxBacklogBytes   = 4 * maxAppendBytes
-	countedEntryBytes = maxBacklogBytes / 1024 // a whole queue of smaller entries is within the bound
+	countedEntryBytes = maxBacklogBytes / 1024 // smaller entries are not counted, because a whole queue of them is within the bound
 )
 
 // pacedLog is the log that Raft reads.
@@ -71,7 +71,8 @@ func (p *pacedLog) GetLog(index uint64, entry *raft.Log) error {
 // admits tells whether Raft may have this entry now, and notes its size. It counts only the earlier entries that wait to be
 // applied. Later ones may have been read for a follower, and cannot be applied before this one.
 func (p *pacedLog) admits(index uint64, size int) bool {
-	applied, entriesAhead, bytesAhead := p.progress.applied(), 0, 0
+	applied := p.progress.applied()
+	var entriesAhead, bytesAhead int
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.waiting, func(at uint64, _ int) bool { return at <= applied })
@@ -82,7 +83,7 @@ func (p *pacedLog) admits(index uint64, size int) bool {
 		}
 	}
 	p.waiting[index] = size
-	// Raft reads a whole batch before it queues any of it, so a wait for fewer entries might never end.
+	// Raft reads a whole batch before it queues any of it, so waiting with less than a batch ahead might never end.
 	return entriesAhead < maxAppendEntries || bytesAhead < maxBacklogBytes
 }
 

@@ -151,8 +151,9 @@ func (p *natsPlace) makeBucket(ctx context.Context, atLeader bool) ([]jetstream.
 }
 
 func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
-	buckets, err := p.makeBucket(ctx, true)
-	all := owners("", p.callers)
+	const atLeader = true
+	buckets, err := p.makeBucket(ctx, atLeader)
+	all := owners("", p.callers) // each caller has keys of its own, and writes them in turn
 	return bench.Work{Do: func(ctx context.Context, caller int) error {
 		o := &all[caller]
 		n := o.turn()
@@ -173,7 +174,8 @@ func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
 // puts is the workload during a failover. It connects to all servers, because a client takes minutes to leave a server
 // that has gone silent. The measured pause in writes is then the cluster's, not the client's.
 func (p *natsPlace) puts(ctx context.Context) (bench.Work, error) {
-	buckets, err := p.makeBucket(ctx, false)
+	const atLeader = false
+	buckets, err := p.makeBucket(ctx, atLeader)
 	all := owners("", p.callers)
 	return bench.Work{Do: func(ctx context.Context, caller int) error {
 		o := &all[caller]

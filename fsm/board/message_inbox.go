@@ -32,33 +32,39 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	if last >= x.NextSequence() { // no such message exists yet, and marking it would hide messages that are still to come
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(last)}
 	}
-	through, singles, attempts := o.ThroughMessage, o.Messages, o.Held
+	// through and singles are what the caller's name has read: all messages up to a number, and single later ones.
+	through, singles := o.ThroughMessage, o.Messages
+	attempts := o.Held
 	// A job reads under the name of its worker. The messages are marked for the job's attempt, and the position of the name
 	// moves only past those messages that the job has received.
 	if o.Job != nil {
-		through, singles, attempts = 0, nil, []*boardpb.AttemptRef{o.Job}
+		through, singles = 0, nil
+		attempts = []*boardpb.AttemptRef{o.Job}
 		if isCallersLatest(x, o.Job) {
 			through = x.ReadByJob(Caller(x), x.Lease(o.Job.Key), o.ThroughMessage)
 		}
 	}
-	ahead, rev := x.ReadAheadWith(Caller(x), through, singles), min(o.ThroughRev, x.Head())
-	mostAhead, bytes := len(ahead), x.ReadPositionBytes(Caller(x), slices.Max(append([]uint64{through}, singles...)), rev)
-	var positions []*boardpb.Watermark
+	ahead := x.ReadAheadWith(Caller(x), through, singles)
+	rev := min(o.ThroughRev, x.Head()) // the news has a read position too, which is a rev
+	mostAhead := len(ahead)            // the size of the largest set of messages read ahead, be it the name's or an attempt's
+	newBytes := x.ReadPositionBytes(Caller(x), slices.Max(append([]uint64{through}, singles...)), rev)
+	var positions []*boardpb.Watermark // the new read positions of the attempts
 	for _, a := range attempts {
 		// Only the latest attempt at an item may mark messages, so that an earlier attempt hides none from its successor.
 		if last > 0 && mostAhead <= state.MaxPresent && isCallersLatest(x, a) {
 			w, isNew := x.AttemptPositionWith(a, o.ThroughMessage, o.Messages)
-			positions, mostAhead = append(positions, w), max(mostAhead, len(w.PresentAbove))
+			positions = append(positions, w)
+			mostAhead = max(mostAhead, len(w.PresentAbove))
 			if isNew {
-				bytes += state.WatermarkBytes
+				newBytes += state.WatermarkBytes
 			}
 		}
 	}
 	if mostAhead > state.MaxPresent {
 		return &boardpb.Result{Code: boardpb.Code_CODE_PRESENT_SET_OVERFLOW, Field: fieldReadAhead, Got: uint64(mostAhead), Limit: state.MaxPresent}
 	}
-	if bytes > 0 {
-		if r := RoomFor(x, "", bytes); r != nil {
+	if newBytes > 0 {
+		if r := RoomFor(x, "", newBytes); r != nil {
 			return r
 		}
 	}

@@ -73,6 +73,7 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
 		return nil
 	}
+	// Look for a cycle as if the item were back in the queue.
 	back := state.CloneLease(l)
 	back.State, back.Cancelled = free, false
 	return RefuseCycle(cycles.Cycle(x, back))
@@ -91,23 +92,37 @@ func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 // requeue is Requeue without the limit on rounds. rounds is the item's new count of how often jobs have sent its result back.
 func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds) {
 	next, ev := x.CloneLease(l), x.NewEvent()
-	ev.Kind, ev.Surface, ev.Key, ev.Generation, ev.Reason = boardpb.Kind_KIND_UNPARK, leaseSurface, l.Key, l.Generation, note
+	ev.Kind = boardpb.Kind_KIND_UNPARK
+	ev.Surface = leaseSurface
+	ev.Key, ev.Generation = l.Key, l.Generation
+	ev.Reason = note
 	next.Rounds = rounds
 	switch l.State {
-	case free:
-		next.FreeTMs, ev.Reason = 0, Because("delay ended early", note)
+	case free: // the item is delayed
+		next.FreeTMs = 0
+		ev.Reason = Because("delay ended early", note)
 		next.Retries = retryfor.AfterCutPause(l, x.T())
 	case done:
-		next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
-		ev.Kind, ev.Holder = boardpb.Kind_KIND_REOPEN, l.Owner
-	default:
+		next.State = free
+		next.EndedBy = boardpb.EndedBy_ENDED_BY_REOPENED
+		next.Owner, next.Loop, next.ResultRef = "", "", ""
+		ev.Kind = boardpb.Kind_KIND_REOPEN
+		ev.Holder = l.Owner
+	default: // the item is parked or cancelled
 		attempts.RestartWaitForKeeper(x, l, note)
-		next.State, next.Cancelled, next.EndedBy, next.Reason, next.Attempts = free, false, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
+		next.State = free
+		next.EndedBy = boardpb.EndedBy_ENDED_BY_REOPENED
+		next.Cancelled = false
+		next.Reason = ""
+		next.Attempts = 0
 	}
 	if x.AtLevel(state.Level3) {
-		next.Retried, next.DelayMs, ev.To = retried(x, l, note), 0, ev.Holder
+		next.Retried = retried(x, l, note)
+		next.DelayMs = 0
+		ev.To = ev.Holder
 	}
-	next.Rev, next.LostNeed = x.Rev(), 0
+	next.Rev = x.Rev()
+	next.LostNeed = 0
 	if l.State != free {
 		inheritDepth(x, next)
 	}
@@ -141,8 +156,8 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		lastLease(x, l.Loop)
 	}
 	next := x.CloneLease(x.Lease(l.Key))
-	// Keep the record of an earlier retry, because its note still says what to do better.
 	next.Reason = ""
+	// Keep the record of an earlier retry, because its note still says what to do better.
 	if next.Retried == nil {
 		next.Retried = retried(x, next, note)
 	}

@@ -12,11 +12,12 @@ import (
 
 // foldRoom is the scratch memory that a page reuses for each item.
 type foldRoom struct {
-	states [foldedStates]boardpb.Lease
-	past   [foldedStates - 1]*packed // buffers of largeLeaseBytes each; no board stores them, so they can be overwritten
+	states [foldedStates]boardpb.Lease // ready, held and done
+	past   [foldedStates - 1]*packed   // for the ready and the held state; no board stores these buffers, so they can be overwritten
 }
 
-// beginsWithItem tells whether the first three texts have one key, and a fourth has another.
+// beginsWithItem tells whether the first three texts are all the states of one key. The texts of a key are adjacent, so it compares
+// only the first with the third and the fourth.
 func beginsWithItem(texts [][]byte) bool {
 	key := func(i int) []byte { r := reader{b: texts[i]}; return r.bytes() }
 	return len(texts) > foldedStates && bytes.Equal(key(0), key(foldedStates-1)) && !bytes.Equal(key(0), key(foldedStates))
@@ -44,12 +45,14 @@ func (p *Page) foldFirst(texts [][]byte) *packed {
 		if room.past[i] == nil {
 			room.past[i] = (&encoder{b: make([]byte, largeLeaseBytes)}).pack(packed{})
 		}
+		// The folded record's digest is the sum of the digests of all three states.
 		e.start('L', p.board)
 		e.b = append(e.b, text...)
 		sum = sum.plus(e.sum())
 		r = reader{b: text, share: true}
 		r.lease(&room.states[i])
-		room.past[i].Rev, room.past[i].size = room.states[i].Rev, uint32(len(text))
+		room.past[i].Rev = room.states[i].Rev
+		room.past[i].size = uint32(len(text))
 		copy(room.past[i].text(), text)
 	}
 	return e.fold(room.past[:], held, done, sum)
@@ -58,6 +61,7 @@ func (p *Page) foldFirst(texts [][]byte) *packed {
 // loadFolded loads a record that foldFirst has made.
 func (l *Loader) loadFolded(p *packed) {
 	key := l.peek.of(p).Key
+	// l.gathered has the states of one key that were read but are not stored yet. settle stores them on l.last, the current board.
 	if len(l.gathered) > 0 && l.gathered[0].key() != key {
 		l.settle()
 	}

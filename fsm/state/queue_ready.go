@@ -132,7 +132,7 @@ func (s *section) first(after uint64, skip func(key string) bool) (item queued) 
 }
 
 // sectionsFor calls each for the sections, apart from the plain one, whose items are open to all or assigned to a principal.
-// The principal may carry marks that give its disk limits, and say that it takes items with files (see Claimant).
+// The text of principal may have additions to the name: its disk limits, and a suffix if it takes items with files (see Claimant).
 func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
@@ -159,33 +159,39 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 // offers appends the candidates for the next claim of a principal. Each section that the principal may take from offers its first
 // item with a position above after. A section under a fair rule also offers the first item of the group whose turn it is.
 func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
+	// The plain section has no rules. So only the budgets of a batch that is being claimed can keep its items out.
 	if q.plain.size > 0 && x.fitsBatch(nil) {
-		x.b.claimedLast = &q.plain
+		x.b.claimedLast = &q.plain // Prefetch expects the next claims there
 		offers = append(offers, offer{queued: q.plain.first(after, skip)})
 	}
 	q.sectionsFor(principal, func(s *section) {
 		x.s.meter.spend(1)
-		// The section is skipped if one of its rules forbids one more grant or one more held lease.
-		if x.holdOf(s.rules, 1, 1).Why != "" {
+		if x.holdOnOneClaim(s.rules).Why != "" {
 			return
 		}
 		x.b.claimedLast = s
-		offers = append(offers, offer{s.first(after, skip), s.rules, false})
-		if s.buildLanes() {
-			offers = append(offers, offer{s.firstInTurn(after, skip), s.rules, true})
+		offers = append(offers, offer{queued: s.first(after, skip), rules: s.rules})
+		if isFair := s.buildLanes(); isFair {
+			offers = append(offers, offer{queued: s.firstInTurn(after, skip), rules: s.rules, inTurn: true})
 		}
 	})
 	return offers
 }
 
+// holdOnOneClaim tells what keeps one more item under these rules from being claimed. Hold.Why is "" if nothing does.
+func (x *Txn) holdOnOneClaim(rules []*ruleIndex) Hold {
+	const grants, leases = 1, 1
+	return x.holdOf(rules, grants, leases)
+}
+
 // hold tells which rule keeps a principal from the ready items of a queue. It is meant for a queue in which offers found no item.
 func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	if q.plain.size > 0 {
-		h = x.holdOf(nil, 1, 1)
+		h = x.holdOnOneClaim(nil)
 	}
 	q.sectionsFor(principal, func(s *section) {
 		if h.Why == "" {
-			h = x.holdOf(s.rules, 1, 1)
+			h = x.holdOnOneClaim(s.rules)
 		}
 	})
 	return h
@@ -207,7 +213,8 @@ func (q *readyQueue) regroup(b *board, p Pattern) {
 		switch target := q.section(to); {
 		case to.text == name: // an earlier iteration has already moved them here
 		case len(moving) == s.size && target.size == 0: // the whole section moves
-			target.byPriority, target.size, s.byPriority, s.size = s.byPriority, s.size, nil, 0
+			target.byPriority, target.size = s.byPriority, s.size
+			s.byPriority, s.size = nil, 0
 			q.steered.Delete(name)
 		default:
 			for _, item := range moving {
@@ -275,7 +282,7 @@ func (x *Txn) FirstClaimableWithStaged(p Pattern, spaces []*Space, principal str
 	offers := make([]offer, 0, 4)
 	x.StagedClaimable(principal, func(l *boardpb.Lease) {
 		if p.Match(l.Key) {
-			offers = append(offers, offer{queued{Priority(l), l.QueuePos, l.Key}, x.b.rulesOf(l.Key), false})
+			offers = append(offers, offer{queued: queued{Priority(l), l.QueuePos, l.Key}, rules: x.b.rulesOf(l.Key)})
 		}
 	})
 	return x.chooseFrom(offers, p, spaces, principal, 0, nil)
@@ -283,7 +290,7 @@ func (x *Txn) FirstClaimableWithStaged(p Pattern, spaces []*Space, principal str
 
 func (x *Txn) chooseFrom(offers []offer, p Pattern, spaces []*Space, principal string, after uint64, skip func(key string) bool) string {
 	x.queuesOf(p, spaces, func(q *readyQueue) { offers = q.offers(x, offers, principal, after, skip) })
-	// Two such offers come from one section under a fair rule, which is the usual case. The group whose turn it is wins.
+	// A shortcut for the usual case under a fair rule: one section has made both offers, and the group whose turn it is wins.
 	if len(offers) == 2 && offers[1].inTurn && offers[1].pos > 0 {
 		return offers[1].key
 	}
@@ -315,10 +322,10 @@ func (x *Txn) StagedClaimable(principal string, each func(*boardpb.Lease)) {
 	}
 }
 
+// Claimant is the name to pass wherever the queues take a principal. A bare principal gets no item with files.
+//
 // A worker that does not know attachments would run an item without its files. The queues therefore treat files as
 // a part of the assignee, which keeps such items in sections that this worker never looks at.
-
-// Claimant is the name to pass wherever the queues take a principal. A bare principal gets no item with files.
 func (x *Txn) Claimant(principal string, takesAttachments bool) string {
 	if takesAttachments && x.HasAttachments() {
 		return principal + leaseinfo.WithFiles

@@ -20,6 +20,7 @@ const removedKey = "removed"
 // maxRemovedGroups bounds the record of those counts, because it is hashed again at every removal.
 const maxRemovedGroups = 64
 
+// removed encodes the record and returns its digest. The optional fields follow the groups, each behind a number that tags it.
 func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 	e.start('r', board)
 	e.flag(v.Incomplete)
@@ -37,7 +38,7 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 			e.i64(g.CancelledWallMs)
 		}
 	}
-	// For the same reason, the tags from here on are above MaxKeySegments.
+	// The tags from here on are above MaxKeySegments, so they cannot be mistaken for a group either.
 	for _, run := range v.Runs {
 		e.textField(MaxKeySegments+1, run.Pattern)
 		e.u64(run.Rev)
@@ -57,8 +58,13 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 func (x *Txn) startCounting() {
 	if x.AtLevel(Level3) && x.head.forgottenRev == 0 {
 		old, _ := lookup(x, removedTable, removedKey)
-		removedTable.put(x, removedKey, &boardpb.Removed{Runs: old.GetRuns()}, false)
+		x.stageRemovedCounts(&boardpb.Removed{Runs: old.GetRuns()})
 	}
+}
+
+func (x *Txn) stageRemovedCounts(v *boardpb.Removed) {
+	const drop = false
+	removedTable.put(x, removedKey, v, drop)
 }
 
 // CountRemoved counts an item that this Txn has removed.
@@ -84,7 +90,8 @@ func (x *Txn) countRemoved(one *boardpb.RemovedGroup) {
 		one.RemovedPos = x.NextQueuePos()
 	}
 	old, _ := lookup(x, removedTable, removedKey)
-	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: old == nil || old.Incomplete, Runs: old.GetRuns()}, false)
+	incomplete := old == nil || old.Incomplete
+	x.stageRemovedCounts(&boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: incomplete, Runs: old.GetRuns()})
 }
 
 func compareGroups(a, b *boardpb.RemovedGroup) int {
@@ -105,7 +112,7 @@ func withRemoved(groups []*boardpb.RemovedGroup, one *boardpb.RemovedGroup) []*b
 	if !found && at > 0 && includes(groups[at-1], one) {
 		at, found = at-1, true
 	}
-	if found {
+	if found { // the stored record shares the old group, so the new group absorbs it and takes its place
 		one.Prefix, one.Whole = groups[at].Prefix, groups[at].Whole
 		absorb(one, groups[at])
 		groups[at] = one
@@ -126,8 +133,9 @@ func withRemoved(groups []*boardpb.RemovedGroup, one *boardpb.RemovedGroup) []*b
 
 // closestPair returns a new, empty group whose prefix covers the two neighbours that patterns are least likely to tell apart.
 func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
-	best, least := &boardpb.RemovedGroup{}, [3]int{MaxKeySegments + 1}
-	for i, g := range groups[1:] {
+	best := &boardpb.RemovedGroup{}
+	least := [3]int{MaxKeySegments + 1} // more than any real loss
+	for i, g := range groups[1:] {      // groups[i] is the group before g
 		if groups[i].Segments != g.Segments {
 			continue
 		}
@@ -140,8 +148,8 @@ func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
 
 // lossOfMerging returns the common prefix of two groups, and how much a merge would blur the counts. Losses compare element by
 // element. The first element is the number of segments that the prefix leaves open, which keeps namespaces apart for as long as
-// possible. The second is 1 if the merge joins families of keys, such as run1-… and run2-…. The third prefers small families to
-// large ones, and within a family it prefers a long common prefix.
+// possible. The second is 1 if the merge joins families of keys, such as run1-… and run2-…. The third breaks ties. Across
+// families it is the number of items, so small families merge first. Within a family it is lower for a longer common prefix.
 func lossOfMerging(a, b *boardpb.RemovedGroup) (prefix string, loss [3]int) {
 	n := 0
 	for n < min(len(a.Prefix), len(b.Prefix)) && a.Prefix[n] == b.Prefix[n] {

@@ -19,7 +19,7 @@ type packed struct {
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
 	size    uint32 // of the bytes; 0 if this header is embedded in a struct large or apart (see below)
 
-	Deleted, Appended, First bool
+	Deleted, Appended, First bool  // copies of the record's fields of these names
 	lists                    uint8 // holds the bits below; separate bools would make every record larger
 }
 
@@ -28,7 +28,7 @@ const (
 	listsCites = 1 << iota
 	listsFiles
 	isApart      // the value is in the store of large values
-	copiedReason // see Board.Copied
+	copiedReason // for this bit and the next, see Board.Copied
 	copiedValue
 )
 
@@ -74,6 +74,7 @@ const (
 	largeLeaseBytes = 512
 )
 
+// large returns the large that has p as its header, or nil if p is not the header of one.
 func (p *packed) large() *large {
 	if p.size > 0 || p.lists&isApart != 0 {
 		return nil
@@ -88,6 +89,7 @@ type apart struct {
 	value *values.Ref
 }
 
+// apart returns the apart that has p as its header, or nil if p is not the header of one.
 func (p *packed) apart() *apart {
 	if p.lists&isApart == 0 {
 		return nil
@@ -100,17 +102,20 @@ func (e *encoder) packApart(header packed, v *boardpb.Entry, value *values.Ref) 
 	header.noteCopied(v)
 	v.Value = nil
 	e.writeEntry("", v)
-	header.size, header.lists = 0, header.lists|isApart
+	header.size = 0
+	header.lists |= isApart
 	return &(&apart{packed: header, rest: string(e.written()), value: value}).packed
 }
 
 // writeApart writes the whole entry, and reads its value straight into place.
 func (e *encoder) writeApart(board string, a *apart) {
 	r := a.entryReader()
-	key, version, _ := r.str(), r.u64(), r.bytes()
+	key, version := r.str(), r.u64()
+	r.bytes() // skip the empty value
 	e.start('E', board)
 	e.b = e.b.str(key).u64(version).u64(uint64(a.value.Length))
-	e.b = append(a.value.Store.Read(a.value, e.b), a.rest[r.at:]...)
+	e.b = a.value.Store.Read(a.value, e.b) // appends the value
+	e.b = append(e.b, a.rest[r.at:]...)
 }
 
 // forked copies an entry for another board. It hashes it anew, because a digest covers the board's name. The two share a large value.
@@ -160,8 +165,14 @@ func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Versi
 
 // packEntry and packLease return a record that shares the strings, lists and value of v if it is large. A smaller one shares nothing.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
-	header := packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
-		Deleted: v.Deleted, Appended: v.Appended, First: v.First, lists: uint8(listsCites*min(len(v.Cites), 1) | listsFiles*min(len(v.Attachments), 1))}
+	sum := e.entry(board, v) // this also writes the bytes that e.written returns
+	header := packed{sum: sum, Rev: v.Rev, Version: v.Version, Deleted: v.Deleted, Appended: v.Appended, First: v.First}
+	if len(v.Cites) > 0 {
+		header.lists |= listsCites
+	}
+	if len(v.Attachments) > 0 {
+		header.lists |= listsFiles
+	}
 	if len(e.written()) > largeEntryBytes {
 		return &(&large{packed: header, entry: copyEntry(new(boardpb.Entry), v)}).packed
 	}
@@ -226,7 +237,7 @@ func (p *packed) leaseState() boardpb.LeaseState {
 		return boardpb.LeaseState_LEASE_STATE_DONE
 	}
 	r := p.reader()
-	r.bytes()
+	r.bytes() // skip the key
 	return boardpb.LeaseState(r.u64())
 }
 
@@ -248,7 +259,7 @@ func (p *packed) valueLength() int {
 		return len(l.entry.Value)
 	}
 	r := p.reader()
-	_, _ = r.bytes(), r.u64()
+	_, _ = r.bytes(), r.u64() // skip the key and the version
 	return len(r.bytes())
 }
 

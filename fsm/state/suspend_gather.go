@@ -23,12 +23,12 @@ func passesOf(w *boardpb.JobWait) uint32 { return passOfFirstPattern + uint32(le
 // maxCircleKeys bounds what a wait stores of a circle, which is a cycle of items that would each wait for the next.
 const maxCircleKeys = 16
 
-// gatherer is the part of the gathering that one commit does. It changes its wait and its follow-up.
+// gatherer is the part of the gathering that one commit does. It changes its wait and its follow-up in place.
 type gatherer struct {
 	x    *Txn
 	wait *boardpb.JobWait
-	at   *boardpb.FollowUp
-	room *allowance
+	at   *boardpb.FollowUp // how far the gathering has got; at.Needs has the named keys that are left
+	room *allowance        // how many more keys this commit may handle
 
 	waitsFor map[string]string // for each item that waits for the job, directly or not: the next item on the way to the job
 }
@@ -75,6 +75,7 @@ func (g *gatherer) reaches(key string) bool {
 }
 
 func (g *gatherer) takeKeys() {
+	// This pass needs no key to go on from, because it removes each key from the list.
 	for len(g.at.Needs) > 0 && g.reaches("") {
 		g.take(g.at.Needs[0])
 		g.at.Needs = g.at.Needs[1:]
@@ -99,6 +100,8 @@ func (g *gatherer) takeEarlierRound() {
 	})
 }
 
+// takePattern takes the items of the wait's pattern number i. A pattern may stand for the job's own children, which are the items
+// that it has posted. Those are recorded like the items of a wait with the name "", so only these records are visited then.
 func (g *gatherer) takePattern(i int) {
 	x, w := g.x, g.wait
 	p, _ := ParsePattern(w.Patterns[i])
@@ -143,6 +146,7 @@ func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
 	}
 }
 
+// take adds an item to the wait, and checks whether that closes a circle.
 func (g *gatherer) take(key string) {
 	g.x.s.budget.Spend(3 * budget.Read)
 	g.x.noteAwaited(g.wait, key)
@@ -167,6 +171,7 @@ func (g *gatherer) circleThrough(key string) []string {
 	return circle
 }
 
+// findWaiters fills g.waitsFor by a breadth-first search from the job.
 func (g *gatherer) findWaiters() {
 	g.waitsFor = map[string]string{}
 	search := CycleSearch{entered: map[string]bool{}}
@@ -174,7 +179,8 @@ func (g *gatherer) findWaiters() {
 		search.waitersOf(g.x, todo[0], func(l *boardpb.Lease) bool {
 			g.x.s.budget.Spend(2 * budget.Read)
 			if l.Pending() && l.Key != g.wait.Key && g.waitsFor[l.Key] == "" {
-				g.waitsFor[l.Key], todo = todo[0].Key, append(todo, l)
+				g.waitsFor[l.Key] = todo[0].Key
+				todo = append(todo, l)
 			}
 			return true
 		})

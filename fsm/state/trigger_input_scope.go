@@ -20,12 +20,16 @@ func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
 		return nil
 	}
 	at, found := slices.BinarySearchFunc(cluster.Credentials, a.Credential, func(c *boardpb.Credential, id string) int { return cmp.Compare(c.Id, id) })
-	if found && len(cluster.Credentials[at].Keys) == 0 {
+	if !found {
+		return &KeyScope{}
+	}
+	keys := cluster.Credentials[at].Keys
+	if len(keys) == 0 {
 		return nil
 	}
 	scope := &KeyScope{}
-	for i := 0; found && i < len(cluster.Credentials[at].Keys); i++ {
-		p, _ := ParsePattern(cluster.Credentials[at].Keys[i]) // checked when the credential was made
+	for _, text := range keys {
+		p, _ := ParsePattern(text) // checked when the credential was made
 		scope.patterns = append(scope.patterns, p)
 	}
 	return scope
@@ -104,6 +108,7 @@ func (b *Board) withhold(p *packed) *packed {
 	return p
 }
 
+// withholdKey applies withhold to every version of a key. It copies the key only if some version changes.
 func (b *Board) withholdKey(k *Key) *Key {
 	if b.reader == nil || k == nil {
 		return k

@@ -28,7 +28,8 @@ func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
 
 // MayShare tells whether a step that is about to run may share this Txn with others. loop is the session of its batch.
 func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
-	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
+	o := step.GetComplete()
+	session := x.Loop(cmp.Or(step.Loop, loop))
 	switch {
 	// This is checked only for the first step, while nothing is staged.
 	case x.changed == 0 && !x.commitHasNoSideEffects():
@@ -36,9 +37,9 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	case x.mayFire(step):
 		return false
 	// Untold lists the leases that the session has lost, which the step's answer must report.
-	case owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE, len(owner.Untold) > 0:
+	case session.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE, len(session.Untold) > 0:
 		return false
-	// Only a commit counts the memory of what was staged, so there must be room for all steps so far.
+	// Only a commit counts the memory of what was staged, so there must be room for the earlier steps, this one and one more.
 	case !x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)):
 		return false
 	// The step is no completion, so it may share only if it is a claim. On a board with budgets, a claim that adds an item to a
@@ -72,15 +73,20 @@ func (x *Txn) othersWaitFor(key string) bool {
 	return x.AwaitedByName(key) || x.anyAwaited(x.b.rulesOf(key)) || x.mayUnblock(key, 1)
 }
 
-// mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included. Such
-// a step needs its own commit: otherwise a trigger on stalls would not see that its pattern had no work until then. The board
-// must have no follow-ups, which are work that earlier commits have left over.
+// mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included.
+// The answer holds only if the board has no follow-ups, which are work that earlier commits have left over.
+//
+// A step that unblocks an item needs its own commit. Otherwise a trigger that watches for stalls would miss that its pattern had
+// no work until then.
 func (x *Txn) mayUnblock(key string, ending int) bool {
 	if x.b.isAwaited(key) {
 		return true
 	}
-	// Either some item needs this one by name, or items wait (with --after) for a pattern whose last pending items end now.
-	return x.Lease(key).GetDependents() > 0 || x.b.after.followed > 0 &&
+	if x.Lease(key).GetDependents() > 0 { // some item needs this one by name
+		return true
+	}
+	// Items may also wait (with --after) for a pattern whose last pending items end now.
+	return x.b.after.followed > 0 &&
 		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
 }
 
@@ -124,6 +130,7 @@ func (x *Txn) NextStep() bool {
 	if x.stepNeedsCommit(changes) {
 		return false
 	}
+	// A granted item leaves the queues now, so that the next step cannot claim it too. b.taken lets discardSteps undo that.
 	for _, ch := range changes {
 		if isHeld(ch.v) {
 			ready := x.LeaseBefore(ch.key)
@@ -132,7 +139,7 @@ func (x *Txn) NextStep() bool {
 		}
 	}
 	x.head.rev = x.PendingRev()
-	x.earlier = earlierSteps{x.earlier.count + 1, len(x.events), x.earlier.leases + len(changes)}
+	x.earlier = earlierSteps{count: x.earlier.count + 1, events: len(x.events), leases: x.earlier.leases + len(changes)}
 	return true
 }
 

@@ -6,12 +6,15 @@ import "raftboard/internal/fsm/journal"
 // that journal in order to catch up, instead of reading the whole board again.
 func (b *board) startJournal(s *State) {
 	b.journal = new(journal.Journal)
-	as := func(name journal.Table) *tableHost {
+	hostFor := func(name journal.Table) *tableHost {
 		return &tableHost{garbage: s.garbage, meter: s.meter, journal: b.journal, name: name}
 	}
-	entryTable.on(b).tableHost, leaseTable.on(b).tableHost = as(journal.Entries), as(journal.Leases)
-	messageTable.on(b).tableHost, fileTable.on(b).tableHost = as(journal.Messages), as(journal.Files)
-	sparedTable.on(b).tableHost, markTable.on(b).tableHost = as(journal.Spared), as(journal.Invalidations)
+	entryTable.on(b).tableHost = hostFor(journal.Entries)
+	leaseTable.on(b).tableHost = hostFor(journal.Leases)
+	messageTable.on(b).tableHost = hostFor(journal.Messages)
+	fileTable.on(b).tableHost = hostFor(journal.Files)
+	sparedTable.on(b).tableHost = hostFor(journal.Spared)      // old versions of keys that are kept beyond their history
+	markTable.on(b).tableHost = hostFor(journal.Invalidations) // the marks on records that were declared wrong
 }
 
 // Journal is the place in the board's journal up to which this View shows the changes.

@@ -36,14 +36,16 @@ export class Access {
   tls: { ca?: string; cert?: string; key?: string; servername?: string };
   token: string | undefined;
   readonly #files: { token?: string; ca?: string; cert?: string; key?: string };
+  /** What #clustersOfFiles returned at the start. */
   readonly #clusters: string;
 
   constructor(options: ConnectOptions) {
     const url = options.url ?? setting("URL");
     const urls = url === undefined ? undefined : parseUrls(url);
-    const [ca, cert] = [options.cacert ?? setting("CACERT"), options.cert ?? setting("CERT")];
-    const inherits = options.token === undefined && options.tokenFile === undefined;
-    const given = inherits ? { token: setting("TOKEN"), tokenFile: setting("TOKEN_FILE") } : options;
+    const ca = options.cacert ?? setting("CACERT");
+    const cert = options.cert ?? setting("CERT");
+    const inheritsToken = options.token === undefined && options.tokenFile === undefined;
+    const given = inheritsToken ? { token: setting("TOKEN"), tokenFile: setting("TOKEN_FILE") } : options;
     const hasCredential = Boolean(given.token || given.tokenFile || cert);
     this.tls = { servername: options.serverName ?? setting("SERVER_NAME") };
 
@@ -52,16 +54,18 @@ export class Access {
     const namesCluster = this.tls.servername || (urls && ca);
     // The current profile applies if the caller has chosen no login, and has not given both a credential and a cluster.
     if (!hasChosen && !(hasCredential && namesCluster)) login = currentProfileFor(urls, ca);
+    // A caller who passes cacert and has a credential uses neither the login's authority nor its token, so the authorities may differ.
     const overridesLogin = options.cacert && hasCredential;
     if (login && !trusts(login, ca) && !overridesLogin) {
       throw new Error(`${ca} has another authority than ${login.origin}: leave out cacert and RAFTBOARD_CACERT, or the login`);
     }
     // `raftboard work` passes its profile's token file to its jobs. That token must not go to a cluster with another authority.
-    const profileDir = inherits && given.tokenFile && dirname(given.tokenFile);
+    const profileDir = inheritsToken && given.tokenFile && dirname(given.tokenFile);
     if (profileDir && isProfileOfOtherCluster(profileDir, ca, login)) {
       throw new Error("RAFTBOARD_TOKEN_FILE belongs to the profile of another cluster: unset it, or give token or tokenFile");
     }
-    if (!urls && (login ? !login.urls.length : setting("ENDPOINTS"))) {
+    const knowsOnlyGrpc = !urls && (login ? !login.urls.length : setting("ENDPOINTS"));
+    if (knowsOnlyGrpc) {
       throw new Error(`${login?.origin ?? "RAFTBOARD_ENDPOINTS"} names only gRPC ports: set RAFTBOARD_URL to the nodes' HTTP URLs`);
     }
     const needsTls = login || ca || cert;
@@ -120,6 +124,7 @@ function parseUrls(urls: string | readonly string[]): URL[] {
   });
 }
 
+/** Whether the folder holds a profile that has none of the authorities which this client trusts. */
 function isProfileOfOtherCluster(folder: string, cacert?: string, login?: Login): boolean {
   if (!savedIn(folder)) return false;
   const trusted = cacert ? pinsIn(cacert) : login?.pins;
@@ -146,6 +151,7 @@ function configDir(): string | undefined {
   }
 }
 
+/** Returns the profile or the login string that an option or a variable names, if any. */
 function namedLogin(options: ConnectOptions): Login | undefined {
   const name = options.login ? undefined : (options.profile ?? setting("PROFILE")?.trim());
   if (name !== undefined) return readProfile(name);
@@ -195,7 +201,9 @@ function readProfile(name: string): Login | undefined {
   const directory = configDir();
   if (!directory) throw new Error("you have no home directory for profiles: set RAFTBOARD_CONFIG_DIR");
   const folder = join(directory, "profiles", name);
-  const [origin, cacert, tokenFile] = [`the profile ${name}`, join(folder, "ca.crt"), join(folder, "token")];
+  const origin = `the profile ${name}`;
+  const cacert = join(folder, "ca.crt");
+  const tokenFile = join(folder, "token");
   try {
     const saved = savedIn(folder);
     if (saved?.version !== 1) throw new Error(`${folder} has no profile.json of version 1`);
@@ -206,6 +214,10 @@ function readProfile(name: string): Login | undefined {
   }
 }
 
+/**
+ * After its prefix, a login string holds in base64url: a version byte, the authority's fingerprint of 32 bytes, the token, a space,
+ * the gRPC addresses with commas between them, and a checksum of 4 bytes.
+ */
 function parseLogin(text: string): Login {
   const raw = Buffer.from(/rblogin_([\w-]+)/.exec(text.replace(/[\s\p{Cf}]/gu, ""))?.[1] ?? "", "base64url");
   const body = raw.subarray(0, -4);

@@ -6,11 +6,11 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item that kills its worker also ends all other jobs of that process, and their items come back together. To keep the bad item from
-// using up the attempts of the others, from feature level 6 on a worker does not run two items that have crashed at the same time if
-// either is on its last attempt.
+// An item that kills its worker also ends all other jobs of that process. All their items then count as crashed, and come back
+// together, so the bad item could use up the attempts of the others. From feature level 6 on, a worker therefore keeps two crashed
+// items apart if either is on its last attempt: one waits while the other runs.
 
-// childApartMs limits that wait for an item that a job has posted, because the running item may be waiting for it.
+// childApartMs limits that wait for a child, which is an item that a job has posted, because the running item may be waiting for it.
 const childApartMs = 10 * 60_000
 
 // keepsApart tells whether an item that has crashed must wait, because the worker is running another such item.
@@ -18,7 +18,8 @@ func (c *chooser) keepsApart(l *boardpb.Lease) bool {
 	if !l.Retries.GetCrashed() {
 		return false
 	}
-	isLast, isChild := c.nextReachesLimit(l), l.GetLineage().GetParentPoster() != ""
+	isLast := c.nextReachesLimit(l)
+	isChild := l.GetLineage().GetParentPoster() != ""
 	for _, running := range c.runningAfterCrash() {
 		if isChild && c.x.T()-running.AcquiredTMs >= childApartMs {
 			continue
@@ -38,7 +39,7 @@ func (c *chooser) nextReachesLimit(l *boardpb.Lease) bool {
 // runningAfterCrash lists the items that this worker holds and that have crashed before. It looks once for each claim.
 func (c *chooser) runningAfterCrash() []*boardpb.Lease {
 	if c.crashed == nil {
-		c.crashed = []*boardpb.Lease{}
+		c.crashed = []*boardpb.Lease{} // not nil, so that finding none is remembered too
 		c.x.LeasesOfWorker(state.WorkerOf(c.loop), func(l *boardpb.Lease) {
 			if l.Retries.GetCrashed() && c.x.Space(l.Key) != nil {
 				c.crashed = append(c.crashed, l)

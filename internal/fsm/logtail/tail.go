@@ -19,16 +19,19 @@ func From(piece *boardpb.Output, offset uint64) *boardpb.Output {
 }
 
 // Append returns a log with more pieces, of which it keeps the last boardpb.LogTailBytes of each stream. It skips
-// what the log has passed already. It changes neither the log nor the pieces, and copies what it takes from those.
+// bytes before the offset that their stream has reached. It changes neither the log nor the pieces, and copies the data that it keeps.
 func Append(log []*boardpb.Output, pieces ...*boardpb.Output) []*boardpb.Output {
+	// Both maps are by stream: true is stdout, and false is stderr.
 	ends, sizes := map[bool]uint64{}, map[bool]int{}
 	var all []*boardpb.Output
 	for _, piece := range slices.Concat(log, pieces) {
 		if piece = From(piece, ends[piece.Stdout]); len(piece.Data) > 0 {
-			all, ends[piece.Stdout] = append(all, piece), End(piece)
+			all = append(all, piece)
+			ends[piece.Stdout] = End(piece)
 			sizes[piece.Stdout] += len(piece.Data)
 		}
 	}
+	// Cut the oldest bytes off each stream that is too long.
 	var kept []*boardpb.Output
 	for _, piece := range all {
 		surplus := min(max(sizes[piece.Stdout]-boardpb.LogTailBytes, 0), len(piece.Data))
@@ -37,12 +40,13 @@ func Append(log []*boardpb.Output, pieces ...*boardpb.Output) []*boardpb.Output 
 			kept = append(kept, From(piece, piece.Offset+uint64(surplus)))
 		}
 	}
+	kept = joined(kept)
 	// If stdout and stderr alternate, there can be too many pieces. The oldest are then joined by stream, which loses their order but no
 	// text.
-	kept = joined(kept)
 	if surplus := len(kept) - boardpb.MaxLogPieces; surplus > 0 {
-		oldest := kept[:surplus+2]
-		kept = joined(slices.Concat(Stream(oldest, true), Stream(oldest, false), kept[len(oldest):]))
+		oldest := kept[:surplus+2] // two more, because joining leaves one piece for each stream
+		const stdout, stderr = true, false
+		kept = joined(slices.Concat(Stream(oldest, stdout), Stream(oldest, stderr), kept[len(oldest):]))
 	}
 	return slices.Clone(kept[max(0, len(kept)-boardpb.MaxLogPieces):])
 }

@@ -47,19 +47,20 @@ func (in *input) decodeBody(q *request, into reflect.Value) error {
 		return err
 	}
 	trimmed := bytes.Trim(body, " \t\r\n")
-	switch {
 	// in.body has the field that takes the whole body, if there is one. Otherwise in.members has a field for each JSON member.
-	case len(in.body) > 0 && in.body[0].typ == reflect.TypeFor[verbatim]():
-	case len(trimmed) > 0 || len(in.body) > 0 && isRaw(in.body[0].typ):
+	takesWhole := len(in.body) > 0
+	switch {
+	case takesWhole && in.body[0].typ == reflect.TypeFor[verbatim](): // its handler checks it
+	case len(trimmed) > 0, takesWhole && isRaw(in.body[0].typ): // a raw JSON value is checked even if it is empty
 		if err := checkJSON(body); err != nil {
 			return err
 		}
-	case len(in.body)+len(in.members) == 0:
+	case !takesWhole && len(in.members) == 0: // the body is empty, and the route takes none
 		return nil
-	default:
+	default: // an empty body counts as an empty object
 		trimmed = []byte("{}")
 	}
-	if len(in.body) == 0 {
+	if !takesWhole {
 		return decodeStruct("", trimmed, in.members, in.query, into)
 	}
 	f := &in.body[0]
@@ -96,7 +97,7 @@ func checkJSON(body []byte) error {
 		res.Offset = uint64(max(syntax.Offset-1, 0))
 		res.Message = fmt.Sprintf("the body is not JSON at byte %d: %v", res.Offset, syntax)
 		res.Hint = `send one JSON value; text needs double quotes, as in "text"`
-	default:
+	default: // the syntax is right, so some byte is not UTF-8
 		for {
 			c, size := utf8.DecodeRune(body[res.Offset:])
 			if c == utf8.RuneError && size <= 1 {
@@ -163,6 +164,7 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 }
 
 // decodeStruct stores an object in v. A null member counts as absent, except where any value may stand.
+// parameters are those of the URL. They serve only the hint for a member that belongs there.
 func decodeStruct(path string, raw []byte, members, parameters []field, v reflect.Value) error {
 	if raw[0] != '{' {
 		return wrongType(cmp.Or(path, "body"), string(raw), v.Type())
@@ -174,7 +176,7 @@ func decodeStruct(path string, raw []byte, members, parameters []field, v reflec
 			return unknownName("field", path, members, parameters, "send it as a parameter of the URL")
 		}
 		f := &members[i]
-		if raw[0] == 'n' && !isRaw(f.typ) {
+		if isNull := raw[0] == 'n'; isNull && !isRaw(f.typ) {
 			return nil
 		}
 		given[i] = true

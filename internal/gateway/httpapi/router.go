@@ -42,7 +42,8 @@ func New(version string) http.Handler {
 	a.document = sync.OnceValues(func() ([]byte, error) { return openAPI(version, groups) })
 	for _, g := range groups {
 		for _, r := range g.routes {
-			a.endpoints = append(a.endpoints, &endpoint{r, strings.Split(r.documentedPath(), "/"), strings.HasSuffix(r.path, "...}")})
+			e := &endpoint{route: r, segments: strings.Split(r.documentedPath(), "/"), openEnd: strings.HasSuffix(r.path, "...}")}
+			a.endpoints = append(a.endpoints, e)
 		}
 	}
 	slices.SortStableFunc(a.endpoints, func(x, y *endpoint) int { return strings.Count(x.path, "{") - strings.Count(y.path, "{") })
@@ -78,7 +79,9 @@ func (e *endpoint) matches(segments []string) bool {
 		return false
 	}
 	for i, want := range e.segments {
-		if got := segments[i]; got != want && (got == "" || !strings.HasPrefix(want, "{")) {
+		got := segments[i]
+		fits := got == want || got != "" && strings.HasPrefix(want, "{") // a wildcard takes any segment but an empty one
+		if !fits {
 			return false
 		}
 	}
@@ -122,6 +125,7 @@ func (a *api) refuseUnrouted(w http.ResponseWriter, r *http.Request, segments []
 		return
 	}
 	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), everydayRoutes
+	// The segments of the same path without empty ones. The first stays empty, because a path begins with a slash.
 	tidy := append([]string{""}, slices.DeleteFunc(segments, func(s string) bool { return s == "" })...)
 	if len(a.methodsOf(tidy)) > 0 {
 		res.Hint = "remove the doubled or trailing slash"

@@ -115,8 +115,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	if err != nil {
 		return nil, err
 	}
-	// This context has no idempotency key. A dry run keeps it so, and thereby leaves the key unused for the
-	// real request that follows. The other cases of the switch below decide which key to use.
+	// q.ctx carries the request's idempotency key, and this context does not. The switch below decides which key the commands get.
 	ctx := inprocess.Patient(q.r.Context())
 	if in.searches() {
 		if items, err = in.found(q, items); err != nil {
@@ -125,20 +124,22 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	}
 	var replayed bool
 	switch {
-	case in.DryRun:
+	case in.DryRun: // no key, so that it stays unused for the real request that follows
 	case in.searches() || in.Expect != nil || in.Generation != nil:
+		// verified uses up the request's key to store its verdict, so the commands get a key derived from it, or none.
 		if items, replayed, err = in.verified(ctx, q, body, items, apply); err != nil {
 			return nil, err
 		}
 		if in.sameEachTime() {
 			ctx = client.WithIdempotencyKey(ctx, subkey.Next(q.idempotencyKey))
 		}
-	default:
+	default: // the request's own key
 		ctx = inprocess.Patient(q.ctx)
 	}
 	total, err := apply.unlessEmpty(ctx, items)
 	if err != nil {
-		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents+total.Children+total.Withdrawn > 0))
+		changedSome := total.Changed+total.Dependents+total.Children+total.Withdrawn > 0
+		return nil, partlyDone(err, !in.DryRun && (replayed || changedSome))
 	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {
@@ -239,22 +240,25 @@ func (in steeredItems) verified(ctx context.Context, q *request, body any, items
 		return items, false, err
 	}
 	request, _ := json.Marshal(body) // it was decoded from JSON
-	passed, mark, err := markFirstTry(q, q.endpoint.id+" "+string(request), mismatch == nil)
+	// markFirstTry stores the verdict of a first try on the board, and gives that verdict to a repeat. In a repeat, firstTry is
+	// marked as replayed, and has the revision of the first try.
+	passed, firstTry, err := markFirstTry(q, q.endpoint.id+" "+string(request), mismatch == nil)
 	switch {
 	case err != nil:
 		return items, false, err
 	case !passed:
 		mismatch = cmp.Or(mismatch, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "expect",
 			Message: "the items were not as expected at the first try, so nothing was changed", Hint: "send it again with a new Idempotency-Key"})
-		mismatch.Replayed = mark.GetReplayed()
+		mismatch.Replayed = firstTry.GetReplayed()
 		return items, false, refuse(mismatch)
-	case mark.GetReplayed() && !in.sameEachTime():
-		items.UpToRev = mark.Rev
-		if items.Pattern != "" { // the board refuses a single key whose status has changed, but skips it in a list
+	case firstTry.GetReplayed() && !in.sameEachTime():
+		items.UpToRev = firstTry.Rev
+		// Pattern can only hold a single key here. The board refuses such a key if its status has changed, but skips it in a list.
+		if items.Pattern != "" {
 			items.Pattern, items.Keys = "", []string{items.Pattern}
 		}
 	}
-	return items, mark.GetReplayed(), nil
+	return items, firstTry.GetReplayed(), nil
 }
 
 // mismatch returns a refusal if the items are not as the caller expects. After it has checked a generation, it sets

@@ -15,9 +15,9 @@ import (
 // unfinished item whose completion will make a trigger post items of the pattern, so a wait must
 // outlast the feeders too.
 type feederWait struct {
-	last    *wirepb.QueueAnswer
-	own     string // the agent's item, for which it must not wait
-	ownRead bool
+	last    *wirepb.QueueAnswer // the newest count of the pattern
+	own     string              // the agent's item, for which it must not wait
+	ownRead bool                // the items that the agent holds have been read
 }
 
 // count reads the queue of the call's pattern, or of one of its keys. The first time that it finds
@@ -34,9 +34,9 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 	if err != nil {
 		return nil, err
 	}
+	w.last = queue
 	// No second count is needed if there are no feeders, or if we have looked for the agent's item before. Nor is it
 	// needed for an agent that a worker started, whose item the context already names.
-	w.last = queue
 	if queue.Feeders.GetAwaited() == 0 || w.ownRead || a.Item != nil {
 		return queue, nil
 	}

@@ -19,12 +19,12 @@ const maxToldLosses = 4096
 // of something. The zero value is ready for use, and starts from the stored positions.
 type Listener struct {
 	mu          sync.Mutex
-	incarnation string   // identifies the board to which the positions belong
-	rev         *uint64  // the revision up to which the news is read; nil: not known yet
-	message     *uint64  // the message up to which the inbox is read; nil: not known yet
-	ahead       []uint64 // the messages after that position that were read; the slice is replaced and never changed
-	untold      map[leaseID]string
-	told        map[leaseID]bool
+	incarnation string             // identifies the board to which the positions belong
+	rev         *uint64            // the revision up to which the news is read; nil: not known yet
+	message     *uint64            // the message up to which the inbox is read; nil: not known yet
+	ahead       []uint64           // the messages after that position that were read; the slice is replaced and never changed
+	untold      map[leaseID]string // the lost leases that the model has yet to hear of, each with its reason
+	told        map[leaseID]bool   // the lost leases that it has heard of
 }
 
 type leaseID struct {
@@ -89,6 +89,7 @@ func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Re
 		l.rev, l.message, l.ahead = nil, nil, nil
 		return false
 	}
+	// Fresh says that the answer has news. Each move replaces the pointer l.rev, so comparing pointers shows a concurrent move.
 	if answer.Fresh && l.rev != from {
 		return false
 	}
@@ -115,7 +116,10 @@ func (l *Listener) read(through uint64, ahead []uint64, stored bool) {
 	if l.message == nil && stored {
 		return
 	}
-	l.message = new(max(*cmp.Or(l.message, &through), through))
+	if l.message != nil { // the position never moves back
+		through = max(*l.message, through)
+	}
+	l.message = new(through)
 	ahead = slices.DeleteFunc(slices.Concat(l.ahead, ahead), func(n uint64) bool { return n <= *l.message })
 	l.ahead = ahead[max(0, len(ahead)-mostReadAhead):]
 }
@@ -135,7 +139,8 @@ func (l *Listener) takeLosses(reported []loss) (losses []loss) {
 		l.told = map[leaseID]bool{}
 	}
 	for id, why := range l.untold {
-		losses, l.told[id] = append(losses, loss{id, why}), true
+		losses = append(losses, loss{id, why})
+		l.told[id] = true
 	}
 	clear(l.untold)
 	slices.SortFunc(losses, func(a, b loss) int { return cmp.Compare(a.key, b.key) })

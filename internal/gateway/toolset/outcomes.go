@@ -43,11 +43,14 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 		return nil, badInput("keys takes no wildcards; give one pattern instead")
 	}
 	slices.Sort(in.Keys)
-	in.Keys, in.Pattern, in.feeders = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**"), &feederWait{}
+	in.Keys = slices.Compact(in.Keys)
+	in.Pattern = cmp.Or(in.Pattern, "**")
+	in.feeders = &feederWait{} // a feeder is an unfinished item whose completion will make a trigger post items of the pattern
 	if in.Since != "" {
 		return showEndings(ctx, a, in)
 	}
-	b, awaited := a.board(), in.awaited()
+	b := a.board()
+	awaited := in.awaited() // each check drops the leading keys that have ended
 	if err := awaitItems(ctx, b, in, func(ctx context.Context) (over bool, err error) {
 		awaited, err = a.stillRunning(ctx, b, in, awaited)
 		return len(awaited) == 0, err
@@ -71,9 +74,11 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if err != nil {
 		return nil, err
 	}
-	seen, out := &client.Observation{Outcome: "ok"}, append(lines{summary}, describeOutcomes(items, attempts)...)
+	seen := &client.Observation{Outcome: "ok"}
+	out := append(lines{summary}, describeOutcomes(items, attempts)...)
 	if len(running) > 0 && in.Wait > 0 {
-		seen.Outcome, out[0] = "timeout", "timeout: not all have ended. "+summary
+		seen.Outcome = "timeout"
+		out[0] = "timeout: not all have ended. " + summary
 		if in.Status == "held" {
 			out[0] = "timeout: none is held. " + summary
 		}
@@ -253,9 +258,13 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 	var unknown, parts []string
 	counts := map[string]int{}
 	for _, key := range in.Keys {
-		if item := found[key]; item == nil {
+		item := found[key]
+		if item == nil {
 			unknown = append(unknown, fence.Line(preview(key)))
-		} else if counts[item.Status.Word()]++; !in.leavesOut(item) {
+			continue
+		}
+		counts[item.Status.Word()]++
+		if !in.leavesOut(item) {
 			items = append(items, item)
 		}
 	}
@@ -279,7 +288,8 @@ func outcomeRows(items []*wirepb.ItemResult, running map[string]*wirepb.AttemptR
 		if attempt := running[item.Key]; attempt != nil {
 			row += "\n" + indent(describeAttempt(attempt))
 		}
-		rows, room = append(rows, row), room-len(fence.Lines(row))
+		rows = append(rows, row)
+		room -= len(fence.Lines(row))
 	}
 	return rows
 }
@@ -296,14 +306,16 @@ func describeOutcomes(items []*wirepb.ItemResult, running map[string]*wirepb.Att
 }
 
 func describeOutcome(item *wirepb.ItemResult, room int) string {
-	line, text := "- "+item.Key+" "+item.Status.Word(), item.Reason
+	line := "- " + item.Key + " " + item.Status.Word()
+	text := item.Reason // shown below the line; a result takes its place
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
 		if item.ResultGone && item.ResultRef == "" {
 			line += " by " + item.Worker
 			break
 		}
-		line, text = line+fmt.Sprintf(" by %s, result: %s", item.Worker, cmp.Or(item.ResultRef, "none")), textOf(item.Result)
+		line += fmt.Sprintf(" by %s, result: %s", item.Worker, cmp.Or(item.ResultRef, "none"))
+		text = textOf(item.Result)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		line += " by " + item.Worker
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:

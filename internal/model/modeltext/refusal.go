@@ -13,7 +13,7 @@ import (
 type Call struct {
 	Tool        string
 	Face        Face
-	WithoutLoop bool                 // it was refused because the host gave it no loop
+	WithoutLoop bool                 // it was refused because the host gave it no loop (a session on the board)
 	Namespaces  []*boardpb.Namespace // to list in the answer; optional
 }
 
@@ -31,13 +31,14 @@ func Outcome(r *boardpb.Result) string {
 // Refusal explains to a model any result that is not ok. The text ends with the tool to call next. If the answer is about files,
 // its usual status line follows that.
 func Refusal(call Call, r *boardpb.Result) string {
-	// foreign is text that others may have written, so it is quoted below. In the two cases, the board's message is such a text.
-	message, foreign := r.GetMessage(), r.GetReason()
+	message := r.GetMessage()
+	foreign := r.GetReason() // text that others may have written, so it is quoted below
+	// In these cases the board's message itself holds such text, so it is quoted, and a fixed sentence takes its place.
 	switch {
 	case r.GetField() == "hook" && r.GetCode() == boardpb.Code_CODE_FORBIDDEN: // a hook may quote a file
 		message, foreign = "the operator's rules do not allow it", r.GetMessage()
 	case len(r.GetOverlap()) > 0, r.GetField() == "expected" && len(r.GetMissing()) > 0,
-		r.GetCode() == boardpb.Code_CODE_LIMIT_SCHEMA && r.GetKey() != "": // agents name the keys of a phase freely
+		r.GetCode() == boardpb.Code_CODE_LIMIT_SCHEMA && r.GetKey() != "": // it lists keys of a phase, which agents name freely
 		message, foreign = r.GetKey()+" was not changed", r.GetMessage()
 	}
 	text := strings.TrimSuffix(Outcome(r)+": "+fence.Line(message), ": ") + "."
@@ -55,7 +56,8 @@ func Refusal(call Call, r *boardpb.Result) string {
 	}
 	text += call.advice(r)
 	if file := r.GetFile(); file.GetStatus() != nil {
-		text += "\n" + file.GetText()[strings.LastIndexByte(file.GetText(), '\n')+1:]
+		lastLine := file.GetText()[strings.LastIndexByte(file.GetText(), '\n')+1:]
+		text += "\n" + lastLine
 	}
 	return text
 }
@@ -66,7 +68,10 @@ func (c Call) advice(r *boardpb.Result) string {
 	// have.
 	lacksTool := false
 	wordTool := func(tool string) string {
-		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool)
+		// With the Go client, the host makes the claims, so the model has no tools for them.
+		if c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool) {
+			lacksTool = true
+		}
 		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == MemoryTool {
 			return MemoryTool + " (command " + command + ")"
 		}

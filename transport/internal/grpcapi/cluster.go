@@ -57,7 +57,8 @@ type ClusterFace struct {
 
 // operator authenticates the caller, and requires the role operator.
 func (f *ClusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
-	return f.privileged(ctx, false)
+	const onlyReads = false
+	return f.privileged(ctx, onlyReads)
 }
 
 // privileged admits an operator, and also the backup role if the call only reads.
@@ -77,17 +78,17 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 	return actor, refusal.StatusOf(refused, f.Member.Leader())
 }
 
-// onLeader runs an operator's action on the leader. If this node leads, it calls the function here. Otherwise it forwards the
-// request with method, one hop at most. While there is time, it repeats an action that was certainly not done, because the leader
-// may have to hand its leadership over before the action can run.
+// onLeader runs an operator's action on the leader. If this node leads, it calls runHere. Otherwise it forwards the request with
+// method, one hop at most. While there is time, it repeats an action that was certainly not done, because the leader may have to
+// hand its leadership over before the action can run. act and target name the action and its node in the log.
 func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, target string,
 	method func(wirepb.ClusterClient, context.Context, Request, ...grpc.CallOption) (Response, error), request Request,
-	here func(context.Context, *node.Node) error) error {
+	runHere func(context.Context, *node.Node) error) error {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return err
 	}
-	there := func(ctx context.Context, c wirepb.ClusterClient) error {
+	forward := func(ctx context.Context, c wirepb.ClusterClient) error {
 		_, err := method(c, ctx, request)
 		return err
 	}
@@ -95,7 +96,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
-		err := f.tryOnLeader(ctx, actor, here, there)
+		err := f.tryOnLeader(ctx, actor, runHere, forward)
 		r := refusal.ResultFromError(err)
 		// Stop after a success or an error that allows no retry, and also if too few voters are left to elect a leader.
 		if r == nil || !refusal.WasNotDone(r) || r.Field == boardpb.FieldMajority {
@@ -137,16 +138,15 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 	return lost
 }
 
-// tryOnLeader makes one try. If this node leads, it calls the function here. Otherwise it calls the function there with a client
-// of the leader.
+// tryOnLeader makes one try. If this node leads, it calls runHere. Otherwise it calls forward with a client of the leader.
 func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
-	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
+	runHere func(context.Context, *node.Node) error, forward func(context.Context, wirepb.ClusterClient) error) error {
 	n := f.Member.Node.Load()
 	if n == nil {
 		return refusal.StatusOf(f.Member.NoMember(), nil)
 	}
 	if n.IsLeader() {
-		if err := here(ctx, n); err != nil {
+		if err := runHere(ctx, n); err != nil {
 			return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
 		}
 		return nil
@@ -171,7 +171,7 @@ func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 	if actor.Principal != auth.NodeOperator {
 		ctx = metadata.AppendToOutgoingContext(ctx, auth.AsHeader, actor.Principal)
 	}
-	err = there(ctx, wirepb.NewClusterClient(conn))
+	err = forward(ctx, wirepb.NewClusterClient(conn))
 	if err != nil && refusal.ResultFromError(err) == nil {
 		return refusal.StatusOf(refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer: %v", leader, status.Convert(err).Message())), f.Member.Leader())
 	}
@@ -230,7 +230,7 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 			answer, err = c.StepDown(ctx, request)
 			return err
 		})
-	if err == nil && answer == nil {
+	if err == nil && answer == nil { // this node was the leader, so nothing was forwarded
 		answer = &wirepb.StepDownResponse{Leader: f.Member.Leader()}
 	}
 	return answer, err
@@ -272,7 +272,8 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 // Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.
 func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
 	ctx := stream.Context()
-	actor, err := f.privileged(ctx, true)
+	const onlyReads = true
+	actor, err := f.privileged(ctx, onlyReads)
 	if err != nil {
 		return err
 	}
@@ -340,7 +341,8 @@ func (f *ClusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirep
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	return &wirepb.NodesResponse{Nodes: f.Monitor.Status(ctx, actor, false).Nodes}, nil
+	const local = false // ask the other nodes too
+	return &wirepb.NodesResponse{Nodes: f.Monitor.Status(ctx, actor, local).Nodes}, nil
 }
 
 // Members lets clients keep their list of nodes current. It answers at once, from this node's own state.

@@ -2,6 +2,8 @@ package query
 
 import "raftboard/transport/internal/rank"
 
+// A document is one version of a source, and a source is a key, a message or a file. The index numbers both from 0.
+
 // An index is compacted when more than 1/removedShare of its documents, or of their words, have been removed.
 const removedShare = 5
 
@@ -22,30 +24,37 @@ func (u *update) compact() {
 		return
 	}
 	u.documents = rank.Remaining(u.documents, ids)
-	sources := u.compactSources(ids)
-	u.added, u.removed, u.everything = weight{}, weight{}, rank.Selection{}
+	newNumbers := u.compactSources(ids)
+	u.added, u.removed = weight{}, weight{}
+	u.everything = rank.Selection{}
 	for id := range uint32(len(u.documents)) {
 		d := &u.documents[id]
-		d.source, d.cause, d.author = sources[d.source], sources[d.cause], sources[d.author]
+		d.source, d.cause, d.author = newNumbers[d.source], newNumbers[d.cause], newNumbers[d.author]
 		u.added.add(u.words.Length(id))
-		// The search of everything also covers the cause of a triggered item (true), and hides no cause from its reader (false).
-		u.everything.Set(&u.words, id, d.part(true, false))
+		// The search of everything also covers the cause of a triggered item, and hides no cause from its reader.
+		const causeSearched, causeWithheld = true, false
+		u.everything.Set(&u.words, id, d.part(causeSearched, causeWithheld))
 	}
 }
 
 // compactSources keeps the sources that the remaining documents need, and returns their new numbers.
+// ids has the new id of each document.
 func (x *index) compactSources(ids []uint32) (numbers []uint32) {
 	needed := make([]bool, len(x.sources))
 	for _, d := range x.documents {
 		needed[d.source], needed[d.cause], needed[d.author] = true, true, true
 	}
+	// A source is also needed while the flags of other sources' documents, its dependents, depend on it.
 	for n, list := range x.dependents {
 		x.dependents[n] = translate(list, ids)
 		needed[n] = needed[n] || len(x.dependents[n]) > 0
 	}
 	numbers = renumber(len(needed), func(n int) bool { return needed[n] })
 	names, dependents := x.names, x.dependents
-	x.names, x.dependents, x.listed = new(rank.Names), nil, 0
+	// The loop below builds these three again.
+	x.names = new(rank.Names)
+	x.dependents = nil
+	x.listed = 0 // the capacity of all lists of documents
 	for n := range uint32(len(needed)) {
 		if !needed[n] {
 			continue

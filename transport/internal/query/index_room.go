@@ -12,7 +12,8 @@ import (
 )
 
 // This file bounds the memory and the disk space of a node's search indexes. An index is only a cache, so the node drops it when
-// it is idle or its room is needed, and searches then scan. "Budget" here is the memory budget.
+// it is idle or its room is needed, and searches then scan. "Budget" here is the memory budget. A "slot" holds one index, and the
+// "journal" is a board's list of changes, from which an index catches up.
 
 const (
 	budgetShare      = 3 // the indexes may take a third of the memory budget on top of it
@@ -55,9 +56,10 @@ func (c *Indexes) freeMemory(view *state.View) int {
 	}
 	budget := c.budget(view)
 	whole, used := int(budget.Bytes), int(view.MemoryUsed())
-	unused, beyondReserve := max(0, whole-used), max(0, used-whole-int(budget.Reserve()))
+	unused := max(0, whole-used)
+	beyondReserve := max(0, used-whole-int(budget.Reserve())) // what the state takes above both the budget and its reserve
 	room := whole/budgetShare + unused - beyondReserve
-	if replaced := view.Replaced(); replaced != nil {
+	if replaced := view.Replaced(); replaced != nil { // a restore holds a second copy of a board
 		room = min(room, whole-int(replaced.Memory()))
 	}
 	return room - c.bytes
@@ -77,10 +79,10 @@ func (c *Indexes) storage(s *indexSlot, newest func() *state.View) rank.Storage 
 	}
 	storage.Create = func(bytes int) (rank.File, error) {
 		if bytes > c.freeDisk(newest()) || c.files.Load() >= maxIndexFiles {
-			_, has := s.index.words.Bytes()
+			_, onDisk := s.index.words.Bytes()
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.lackDisk(s, has+bytes)
+			c.lackDisk(s, onDisk+bytes)
 			return nil, errors.New("no space is left for the index")
 		}
 		file, err := c.host.Create()
@@ -142,17 +144,18 @@ func (c *Indexes) tidy(newest func() *state.View) {
 	defer c.mu.Unlock()
 	view := newest()
 	for _, s := range c.oldestFirst() {
-		b, disk := view.Board(s.name.board), s.disk
+		b := view.Board(s.name.board)
+		disk := s.disk // drop and lackDisk set s.disk to 0
 		isUseless := b == nil || c.isOutdated(s, b)
 		switch {
-		// In the third case the index was given up earlier. Dropping its slot lets the next search build it again.
+		// mayFitNow is about an index that was given up earlier. Dropping its slot lets the next search build it again.
 		case isUseless, c.freeMemory(view) < 0, c.mayFitNow(s, view, freeDisk):
 			c.drop(s)
 			freeDisk += disk
 		case freeDisk < 0 && disk > 0:
 			c.lackDisk(s, disk)
 			freeDisk += disk
-		case s.ctx.Err() == nil && s.held.TryLock():
+		case s.ctx.Err() == nil && s.held.TryLock(): // the index is alive, and no search or update has locked it
 			c.trimJournal(s, newest().Board(s.name.board))
 			s.held.Unlock()
 		}
@@ -190,7 +193,7 @@ func (c *Indexes) isOutdated(s *indexSlot, b *state.Board) bool {
 // mayFitNow tells that an index which was given up deserves another try.
 func (c *Indexes) mayFitNow(s *indexSlot, view *state.View, freeDisk int) bool {
 	switch lack := s.lacks; {
-	case lack.way == "":
+	case lack.way == "": // it was not given up
 		return false
 	case time.Now().After(lack.until):
 		return true
@@ -206,7 +209,11 @@ func (c *Indexes) oldestFirst() []*indexSlot {
 	return slices.SortedFunc(maps.Values(c.slots), func(a, b *indexSlot) int { return a.used.Compare(b.used) })
 }
 
-func (c *Indexes) resize(s *indexSlot, bytes int) { s.bytes, c.bytes = bytes, c.bytes+bytes-s.bytes }
+// resize records how much memory an index takes now.
+func (c *Indexes) resize(s *indexSlot, bytes int) {
+	c.bytes += bytes - s.bytes
+	s.bytes = bytes
+}
 
 // empty stops the update of an index, and frees it when its last search has ended.
 func (c *Indexes) empty(s *indexSlot) {
@@ -219,12 +226,14 @@ func (c *Indexes) empty(s *indexSlot) {
 	})
 }
 
+// drop frees an index and removes its slot, so the next search builds it again.
 func (c *Indexes) drop(s *indexSlot) {
 	c.empty(s)
 	c.resize(s, 0)
 	delete(c.slots, s.name)
 }
 
+// giveUp frees an index but keeps its slot, so searches scan until the slot is dropped.
 func (c *Indexes) giveUp(s *indexSlot, lack shortage, why string) {
 	if s.ctx.Err() != nil {
 		return

@@ -4,6 +4,7 @@ Arguments win over environment variables, and those win over a saved profile or 
 """
 
 import hashlib
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -50,18 +51,21 @@ def read_given(
     server_name: str | None,
 ) -> Given:
     # `setting(argument, NAME)` returns the argument, or the variable RAFTBOARD_NAME if the argument is None.
-    inherited_cacert, inherited_token_file = setting(None, "CACERT") if cacert is None else "", ""
+    inherited_cacert = setting(None, "CACERT") if cacert is None else ""
+    inherited_token_file = ""
     source = _credential_source(token, token_file, cert)
     if token is None and token_file is None:
         inherited_token_file = setting(None, "TOKEN_FILE")
-        token, token_file = setting(None, "TOKEN") or None, inherited_token_file or None
+        token = setting(None, "TOKEN") or None
+        token_file = inherited_token_file or None
     if token and token_file:
         raise ValueError("give either a token or a token file, not both")
-    path = setting(token_file or "", "TOKEN_FILE")
+    path = os.fspath(token_file or "")
     if token is not None or token_file is not None:
         token = read_token(path) if path else (token or "").strip()
     if token and (PREFIX in token or JOIN_PREFIX in token):
         raise ValueError("the token is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
+    # A job inherits these files from its worker's profile, which may have been given to another cluster since.
     check_pins(inherited_cacert)
     check_pins(inherited_token_file)
     if url is None:
@@ -86,10 +90,13 @@ def _credential_source(token: str | None, token_file: File | None, cert: File | 
     if token or token_file:
         return "the argument token" if token else "the argument token_file"
     # The variables count only if neither argument was given, not even as an empty text.
-    for variable in ("TOKEN_FILE", "TOKEN") if token is None and token_file is None else ():
-        if setting(None, variable):
-            return f"RAFTBOARD_{variable}"
-    return "the argument cert" if cert else "RAFTBOARD_CERT" if setting(cert, "CERT") else ""
+    if token is None and token_file is None:
+        for variable in ("TOKEN_FILE", "TOKEN"):
+            if setting(None, variable):
+                return f"RAFTBOARD_{variable}"
+    if cert:
+        return "the argument cert"
+    return "RAFTBOARD_CERT" if setting(cert, "CERT") else ""
 
 
 def find_access(given: Given, profile: str | None, login: str | None) -> Access:
@@ -231,10 +238,9 @@ def _with_profile(given: Given, saved: Profile) -> Access:
     tls = ProfileTLS(given.cacert or saved.cacert, saved.authorities, given.cert, given.key_file)
     token, token_file = (given.token, given.token_file) if given.has_credential else (saved.token, saved.token_file)
     renewal = f"get a new login string, and run `raftboard login STRING --profile {saved.name}`"
-    own = token_file == saved.token_file
-    return Access(
-        urls=urls, tls=tls, token=token or "", token_file=token_file, origin=origin, renewal=renewal if own else ""
-    )
+    if token_file != saved.token_file:  # A new login renews only the profile's own token.
+        renewal = ""
+    return Access(urls=urls, tls=tls, token=token or "", token_file=token_file, origin=origin, renewal=renewal)
 
 
 def _with_login(given: Given, login: Login) -> Access:

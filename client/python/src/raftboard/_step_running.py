@@ -36,7 +36,8 @@ async def run_step(
         raise TypeError(f"a step takes a text as its name, and a function: write step({str(name)!r}, lambda: ...)")
     if name.startswith(GRAPH_PREFIX):
         raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
-    call, returned = hold.steps.enter(name), False
+    call = hold.steps.enter(name)
+    returned = False
 
     def leave(_: object = None) -> None:
         hold.steps.leave(call, returned=returned)
@@ -49,7 +50,7 @@ async def run_step(
         returned = True
         return value
     finally:
-        if call.orphan:
+        if call.orphan:  # The caller was cancelled, and the step goes on in this task.
             call.orphan.add_done_callback(leave)
         else:
             leave()
@@ -78,6 +79,7 @@ class _Step:
         return self.call.name.text
 
     async def value(self) -> Any:
+        """Return the step's stored result if there is one, and otherwise run its function."""
         rows = await self._look_up()
         if self.call.name.shared:
             self._warn(f"runs several times side by side, so it is not stored; {_NAME_ADVICE}")
@@ -98,8 +100,10 @@ class _Step:
         return self._replay(rows[0])
 
     async def _look_up(self) -> list[Object]:
+        """Return the step's stored result as a list of one row, or an empty list."""
         hold = self.hold
         await self.run.let_others_run()  # Steps that begin together must see each other before any function runs.
+        # A name that is known to be new needs no read. But if the lease may have ended, the read shows whether it has.
         may_have_ended = hold.ending or hold.over.is_set() or hold.loss()
         if not may_have_ended and hold.steps.is_known_new(self.call.name):
             return []
@@ -175,7 +179,8 @@ class _Step:
         """Store the result, even if the caller is cancelled meanwhile."""
         storing = self.hold.session.engine.clean_up(self._store(data))
         try:
-            if await self.run.wait_for(storing):  # The lease holds, as surely as a read would show.
+            lease_holds = await self.run.wait_for(storing)
+            if lease_holds:
                 self.hold.steps.confirmed_at = now()
         # The job is being stopped. It has paid for this result, so the request gets a little more time.
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
@@ -201,9 +206,9 @@ class _Step:
                 self.call.name.forgotten = True
 
     def _unfit(self, error: Exception) -> Exception:
-        """Make an error park the item, since every attempt would meet it.
+        """Return the error, marked so that it parks the item, since every attempt would meet it.
 
-        On a strict board, catching it does not help.
+        On a strict board, it parks the item even if the job catches it.
         """
         self.hold.unfit_values.append(error)
         if self.hold.is_strict:

@@ -27,7 +27,7 @@ Progress = Callable[[str, int, int], object]  # It gets a file's name, the bytes
 
 LEAST_PIECE = 64 << 10
 FIRST_PIECE = 256 << 10
-PIECE_TIME = 2.0
+PIECE_TIME = 2.0  # Pieces are sized to take about so many seconds.
 STORE_TIME = 30.0  # How long a living node may wait for its store.
 UPLOAD_STARTS = 3
 PIECE_REPEATS = 3
@@ -49,8 +49,9 @@ class Transfer:
         self._session, self._run = session, run
         self._progress = progress or (lambda name, done, size: None)
         self._uploaded: dict[LocalFile, Attachment] = {}  # Many items may have the same file.
-        self._described: dict[LocalFile, Attachment] = {}
-        self._planned: dict[Path, NameSet] = {}  # The inputs of a job may come in several pages.
+        self._described: dict[LocalFile, Attachment] = {}  # These files were hashed, without an upload.
+        # The names of the downloads into each directory. They outlast a call, because a job's inputs may come in pages.
+        self._planned: dict[Path, NameSet] = {}
 
     async def send(self, request: Request) -> Object:
         return await self._run(self._send(request))
@@ -58,14 +59,17 @@ class Transfer:
     async def _send(self, request: Request) -> Object:
         """Send a request. If the store refuses a piece, send that again, because the node keeps no copy of it."""
         until, failures = now() + REPEAT_TIME, 0
-        # Only the pieces of an upload are repeated: the first piece once, and a later one up to PIECE_REPEATS times.
-        repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
+        repeats = 0
+        if request.body and request.piece:  # Only the pieces of an upload are repeated.
+            is_first_piece = request.piece[0] == 0
+            repeats = 1 if is_first_piece else PIECE_REPEATS
         while True:
             try:
                 with _features.ATTACHMENTS.required():
                     return await self._session.send(request)
             except Error as error:
-                if error.json.get("field") != "down" or failures == repeats or now() > until:
+                is_store_down = error.json.get("field") == "down"
+                if not is_store_down or failures == repeats or now() > until:
                     raise
             failures += 1
             await asyncio.sleep(backoff(failures + 1))
@@ -98,7 +102,8 @@ class Transfer:
     async def check_limits(self, versions: Sequence[Found]) -> None:
         """Refuse what is too large before any of it is sent. `versions` has the files of each write."""
         local = [file for found in versions for file in found if isinstance(file, LocalFile)]
-        if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:  # Asking would take longer.
+        # For one small write, asking for the limits would take longer than the upload.
+        if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:
             return
         await self._check_totals(versions)
         if local:
@@ -126,7 +131,10 @@ class Transfer:
         The board only compares the files of an existing item, so their sizes and hashes are enough in that case.
         """
         new = [file for file in found if isinstance(file, LocalFile) and file not in self._uploaded]
-        if not (new and (await self.send(get("keys", pattern=key, limit=1)))["keys"]):
+        if not new:
+            return await self.upload(found)
+        is_posted = bool((await self.send(get("keys", pattern=key, limit=1)))["keys"])
+        if not is_posted:
             return await self.upload(found)
         for file in new:
             if file not in self._described:
@@ -142,7 +150,7 @@ class Transfer:
         digest, done = hashlib.sha256(), 0
         answer: Object = {}
         with file.open() as opened:
-            while not answer or done < file.size:
+            while not answer or done < file.size:  # Even an empty file needs one request.
                 data = await self._run.compute(read, min(self._piece_size("POST"), file.size - done))
                 try:
                     answer = await self._send_piece(_upload_request(file, done, data, answer.get("resume", "")))

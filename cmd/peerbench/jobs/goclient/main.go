@@ -18,6 +18,7 @@ type document struct {
 	Text string `json:"text"`
 }
 
+// answer is the job. It returns 4,000 bytes of the input, or else 800 for each step, each of which stores a result of 2,000.
 func answer(ctx context.Context, job *typed.Job[document], steps int) (result document) {
 	text := job.Input.Text
 	if steps == 0 {
@@ -31,6 +32,7 @@ func answer(ctx context.Context, job *typed.Job[document], steps int) (result do
 	return result
 }
 
+// main takes the numbers of steps for each job and of jobs at a time. For each batch, the benchmark sends it three lines.
 func main() {
 	ctx := context.Background()
 	steps, err := strconv.Atoi(os.Args[1])
@@ -52,15 +54,18 @@ func main() {
 	orders := bufio.NewScanner(os.Stdin)
 	orders.Buffer(nil, math.MaxInt)
 	for orders.Scan() {
+		// The first line has the items.
 		items := parseItems(orders.Bytes())
 		left.Add(len(items))
 		fmt.Println("ready")
 
+		// The second line is the signal to post and run them.
 		orders.Scan()
 		check(typed.PostAll(ctx, board, items))
 		left.Wait()
 		fmt.Println("ran")
 
+		// The third line is the pattern whose results to print.
 		orders.Scan()
 		results := map[string]document{}
 		for result, err := range typed.Results[document](ctx, board, orders.Text()) {

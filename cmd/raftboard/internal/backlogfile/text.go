@@ -23,8 +23,9 @@ const (
 
 // pieces yields the text in parts. It never cuts inside a character, inside a line break, or between a line break and a byte order mark.
 func (w window) pieces() iter.Seq[string] {
-	const slack = 16
-	splits := func(last byte, rest string) bool {
+	const slack = 16 // how many bytes a piece may grow by in order to end at a safe place
+	// isBadCut tells whether a piece must not end with the byte last, when rest follows.
+	isBadCut := func(last byte, rest string) bool {
 		inLineBreak := last == '\r' && strings.Contains(rest[:min(3, len(rest))], "\n")
 		beforeMark := (last == '\r' || last == '\n') && strings.HasPrefix(rest, byteOrderMark)
 		return !utf8.RuneStart(rest[0]) || inLineBreak || beforeMark
@@ -33,7 +34,7 @@ func (w window) pieces() iter.Seq[string] {
 		for size := w.r.limits.rowBytes / 64; w.more(); {
 			text := w.slice(w.at, w.at+int64(size+slack))
 			n := min(size, len(text))
-			for n < len(text) && splits(text[n-1], text[n:]) {
+			for n < len(text) && isBadCut(text[n-1], text[n:]) {
 				n++
 			}
 			w.skip(n)
@@ -54,14 +55,15 @@ type survey struct {
 
 func surveyOf(text window) (s survey) {
 	for piece := range text.pieces() {
-		mark := func(line *int, offset int) {
+		// noteFirst sets *line to the line of an offset in this piece, unless it is set already. The offset -1 means no find.
+		noteFirst := func(line *int, offset int) {
 			if *line == 0 && offset >= 0 {
 				*line = s.lineFeeds + lineAt(piece, offset)
 			}
 		}
-		mark(&s.invalid, firstInvalid(piece))
-		mark(&s.replaced, strings.Index(piece, "\ufffd"))
-		mark(&s.nul, strings.IndexByte(piece, 0))
+		noteFirst(&s.invalid, firstInvalid(piece))
+		noteFirst(&s.replaced, strings.Index(piece, "\ufffd"))
+		noteFirst(&s.nul, strings.IndexByte(piece, 0))
 		s.untidy = s.untidy || strings.Contains(piece, "\r") || strings.Contains(piece, "\n"+byteOrderMark)
 		s.lineFeeds += strings.Count(piece, "\n")
 		s.loneReturns += strings.Count(withoutCRLF(piece), "\r")
@@ -85,7 +87,7 @@ func (r *reader) decode(text window, found survey) (window, error) {
 	if err != nil {
 		return text, err
 	}
-	bad := found.invalid
+	badLine := found.invalid
 	if enc != unicode.UTF8 {
 		decoded := r.newSpool()
 		if _, err := io.Copy(decoded, enc.NewDecoder().Reader(text.source.Reader())); err != nil {
@@ -94,10 +96,10 @@ func (r *reader) decode(text window, found survey) (window, error) {
 		text.source.Close()
 		text = r.windowOn(decoded)
 		found = surveyOf(text)
-		bad = found.replaced // the decoders replace what they cannot read
+		badLine = found.replaced // the decoders replace what they cannot read
 	}
-	if bad > 0 {
-		return text, errorAt(bad, "give a PDF or a picture to --attach; for a text, "+encodingHint, "the text is not valid %v", enc)
+	if badLine > 0 {
+		return text, errorAt(badLine, "give a PDF or a picture to --attach; for a text, "+encodingHint, "the text is not valid %v", enc)
 	}
 	if found.nul > 0 {
 		advice := hint.Local.Choose(`if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`,
@@ -108,7 +110,7 @@ func (r *reader) decode(text window, found survey) (window, error) {
 		tidy := r.newSpool()
 		for piece := range text.pieces() {
 			piece = withoutCRLF(piece)
-			if found.loneReturns > found.lineFeeds {
+			if found.loneReturns > found.lineFeeds { // the file ends its lines with "\r" alone
 				piece = strings.ReplaceAll(piece, "\r", "\n")
 			}
 			// Files that were joined with cat have byte order marks in the middle.
@@ -120,7 +122,7 @@ func (r *reader) decode(text window, found survey) (window, error) {
 	for strings.HasPrefix(text.view(), byteOrderMark) {
 		text.skip(len(byteOrderMark))
 	}
-	text.trimEnd(func(c rune) bool { return c == '\x1a' || c == '\r' })
+	text.trimEnd(func(c rune) bool { return c == '\x1a' || c == '\r' }) // DOS ends a file with 0x1a
 	return text, nil
 }
 

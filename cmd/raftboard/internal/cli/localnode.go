@@ -26,7 +26,11 @@ func (rem *Remote) tryLocalNode() error {
 	if verb := verbOf(rem.console.Command); !rem.takesDataDir() || verb == "invite" || verb == "snapshot restore" {
 		return nil
 	}
-	if g.flags.Changed("endpoints") || g.HasCredential() || g.Profile+g.TLS.CA+g.serverName+Getenv("RAFTBOARD_LOGIN") != "" {
+	if g.flags.Changed("endpoints") || g.HasCredential() {
+		return nil
+	}
+	namesCluster := cmp.Or(g.Profile, g.TLS.CA, g.serverName, Getenv("RAFTBOARD_LOGIN")) != ""
+	if namesCluster {
 		return nil
 	}
 	named := Getenv("RAFTBOARD_DATA_DIR")
@@ -35,7 +39,7 @@ func (rem *Remote) tryLocalNode() error {
 	if err != nil {
 		return nil
 	}
-	isMeant := named != "" || node.Endpoint == g.Endpoints[0]
+	isMeant := named != "" || node.Endpoint == g.Endpoints[0] // no endpoints were given, so that is the default address
 	if isMeant && isRunning(node, g.Timeout) {
 		rem.console.WarnOfLoss("note: you have no login, so this command signs in as the node of %s", dir)
 		return g.SignInAsLocalNode(dir)

@@ -30,13 +30,15 @@ func quoting(code string) []byte {
 			i++
 			quotes[i] = c
 		case strings.HasPrefix(code[i:], "$("):
-			outer, open = append(outer, open), 0
+			outer = append(outer, open)
+			open = 0
 		// Within double quotes, the bytes of the remaining cases are not special.
 		case open == '"':
 		case c == '\'' || c == '"':
 			open = c
 		case c == ')' && len(outer) > 0:
-			outer, open = outer[:len(outer)-1], outer[len(outer)-1]
+			open = outer[len(outer)-1]
+			outer = outer[:len(outer)-1]
 		}
 	}
 	return quotes
@@ -105,6 +107,7 @@ func readsFirstArgument(code string) bool {
 // if the script hands the text on as code, as in "eval {}".
 func passesAsData(code, placeholder string) bool {
 	for _, words := range commandsOf(code) {
+		// Skip the keywords and assignments that stand before the program.
 		for len(words) > 1 && (oneOf(words[0], "exec command if then else do while until ! {") || assignment.MatchString(words[0])) {
 			words = words[1:]
 		}
@@ -112,10 +115,11 @@ func passesAsData(code, placeholder string) bool {
 		if !c.mentions(words...) || assignment.MatchString(words[0]) {
 			continue
 		}
-		_, from := joinedFrom(words)
-		_, inScript := c.scriptWithInput()
+		// A program such as ssh joins its arguments from firstJoined on into a line for another shell.
+		_, firstJoined := joinedFrom(words)
+		_, inInnerScript := c.scriptWithInput()
 		isRun := oneOf(words[0], "eval source .") || c.mentions(words[programOf(words)])
-		if isRun || inScript || c.mentions(words[from:]...) {
+		if isRun || inInnerScript || c.mentions(words[firstJoined:]...) {
 			return false
 		}
 	}

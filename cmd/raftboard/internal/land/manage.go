@@ -15,6 +15,9 @@ import (
 
 // This file has the operations with which a person manages landing: to show its state, to resume it after it has
 // stopped, and to remove its traces from the board and the remote.
+//
+// Landing puts the commits of done items on a Git branch. The board stores the "tip", which is the commit that the branch has to
+// contain, and a "baseline", which says where the branch stood when landing was started or resumed.
 
 // State compares the board's tip with the branch.
 type State struct {
@@ -50,10 +53,11 @@ func (b *Branch) State(ctx context.Context) (State, error) {
 	return s, explainRemote(err)
 }
 
+// stateAt compares the branch with the tip t. If landing has stopped, that is no error: State.Stopped then says why.
 func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 	var v view
 	var err error
-	if t.stored == nil {
+	if t.stored == nil { // the board has no tip
 		v, err = b.fetchView(ctx)
 	} else if v, err = b.look(ctx); err == nil && !v.holdsTip {
 		_, err = b.merge(ctx, v) // to see whether it conflicts
@@ -63,7 +67,8 @@ func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 		return s, err
 	}
 	if v.tip.stored != nil {
-		if s.baseline, err = b.readBaseline(ctx, v); err == nil && s.Stopped != nil {
+		s.baseline, err = b.readBaseline(ctx, v)
+		if err == nil && s.Stopped != nil {
 			s.foreign, err = b.isForeign(ctx, v.tip)
 		}
 		nothingToCompare := s.Stopped == nil && s.HoldsTip && !s.baseline.Dropped
@@ -78,6 +83,7 @@ func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 	if err == nil && head != "" {
 		err = b.compareItems(ctx, &s, head)
 	}
+	// A board without a tip has landed nothing. If the branch has commits of its items all the same, it was restored or forked.
 	if t.stored == nil && len(s.OnlyOnBranch) > 0 {
 		s.Stopped = b.stop(v, wasRestored)
 	}
@@ -125,13 +131,14 @@ var ErrWouldLandTwice = errors.New("items that the branch already has would run 
 func (b *Branch) Resume(ctx context.Context, may Decisions) (State, error) {
 	for {
 		s, err := b.settled(ctx)
-		switch twice := s.Stopped != nil && len(s.OnlyOnBranch) > 0; {
+		wouldLandTwice := s.Stopped != nil && len(s.OnlyOnBranch) > 0
+		switch {
 		case err != nil:
 		case s.foreign && !s.HoldsTip && !may.Force: // a remote that has the tip is accepted, because the repository may have moved there
 			err = b.refuseForeign()
-		case twice && may.MarkDone:
+		case wouldLandTwice && may.MarkDone:
 			err = b.markAllDone(ctx, &s)
-		case twice && !may.Force:
+		case wouldLandTwice && !may.Force:
 			err = ErrWouldLandTwice
 		}
 		if may.AcceptDropped {
@@ -184,7 +191,8 @@ func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key 
 	}
 	note := landnote.Note{Branch: b.Name, Stage: landnote.Unchanged, Commit: s.commits[key]}
 	if note.Commit != "" {
-		note.Stage, err = landnote.Landed, b.describe(ctx, &note, note.Commit)
+		err = b.describe(ctx, &note, note.Commit)
+		note.Stage = landnote.Landed
 		if err != nil {
 			return err
 		}
@@ -209,10 +217,12 @@ func (b *Branch) Forget(ctx context.Context, may Decisions) (State, error) {
 		return s, err
 	}
 	refs, err := b.clone.remoteRefs(ctx, b.refs())
+	// Moving a pointer to nil deletes it.
 	ops := []*boardpb.TxnOp{b.move(tipPointer, s.tip.stored, nil)}
 	for _, pointer := range []string{askedPointer, baselinePointer} {
-		stored, unread := b.readPointer(ctx, pointer)
-		ops, err = append(ops, b.move(pointer, stored, nil)), cmp.Or(err, unread)
+		stored, readErr := b.readPointer(ctx, pointer)
+		ops = append(ops, b.move(pointer, stored, nil))
+		err = cmp.Or(err, readErr)
 	}
 	if err == nil {
 		err = b.apply(ctx, ops...)

@@ -13,7 +13,6 @@ import (
 // noteMistyped warns of a path to lock that is probably a mistake. A locked path need not exist, so it cannot
 // be refused. The path gets a note if it names no file, but would name one if it were split at commas or taken from the top of the work
 // tree.
-
 func (a *app) noteMistyped(arg string) {
 	if exists(arg) {
 		return
@@ -30,6 +29,7 @@ func (a *app) noteMistyped(arg string) {
 	if !found || !filepath.IsLocal(arg) || strings.HasPrefix(arg, "./") {
 		return
 	}
+	// The path was probably typed from the top if it exists there, or if its directory exists only there.
 	if dir := filepath.Dir(arg); exists(filepath.Join(top, arg)) || !exists(dir) && exists(filepath.Join(top, dir)) {
 		a.console.Warn("note: %s means %s here, which does not exist; type paths from the working directory, not from the top of the work tree",
 			render.Safe(arg), render.Safe(workpath.Resolve("", arg)))

@@ -20,7 +20,10 @@ func Edit(path string, edit func(text string) (string, error)) (changed bool, er
 	if IsStdout(path) || path == "" {
 		return false, exitcode.Usagef(nameHint, "%q is not the name of a file", path)
 	}
-	target, mode, old := path, fs.FileMode(0o644), []byte(nil)
+	// These values are for a new file. readToEdit replaces them if the file exists.
+	target := path
+	mode := fs.FileMode(0o644)
+	var old []byte
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		if target, mode, old, err = readToEdit(path); err != nil {
 			return false, exitcode.Usagef("make it a file that you may write, or "+nameHint, "cannot edit %s: %v", path, cmp.Or(errors.Unwrap(err), err))

@@ -43,7 +43,8 @@ func Typed() []string {
 }
 
 func (s shell) arguments(line string) ([]string, error) {
-	words := s.split(line[len(usualWord(line).typed):])
+	program := usualWord(line)
+	words := s.split(line[len(program.typed):])
 	// Windows users ask for help with "/?". It counts as --help if it ends a line of one or two words.
 	if last := len(words) - 1; last >= 0 && last < 2 && words[last].typed == "/?" {
 		words[last].value = "--help"
@@ -60,8 +61,10 @@ var (
 	opensJSON        = lazyregexp.New(`^(--[\w-]+=)?'[{[]"`)
 	quotedPattern    = lazyregexp.New(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
 	// A word whose only unescaped quotes stand around all of it, or around the value of a flag.
-	wellQuoted     = lazyregexp.New(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
-	escapedEnd     = lazyregexp.New(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
+	wellQuoted = lazyregexp.New(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
+	// A quoted word whose last backslash has escaped the closing quote, as in "C:\dir\".
+	escapedEnd = lazyregexp.New(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
+	// Quotes around a word without a space. PowerShell does not add such quotes, so the user has written them.
 	needlessQuotes = lazyregexp.New(`^(?:--[\w-]+=)?"([^\s\v\x{85}\pZ"]+)"$`) // PowerShell quotes for any space of Unicode
 	// Our own hints write a word as $("...") if cmd would run a part of the usually quoted word as a command.
 	powerShellExpression = lazyregexp.New(`^(--[\w-]+=)?\$\("`)
@@ -71,15 +74,14 @@ var (
 var readsSingleQuotes = lazyregexp.New(`(?i)(^|[/\\])(ssh|plink|wsl|sh|bash|powershell|pwsh)(\.exe)?$`)
 
 // fromCmd checks the words of a line that cmd has passed on. Errors name an argument by its number, because it may be a secret.
-
 func fromCmd(words []word) ([]string, error) {
 	args := values(words)
 	closesSingleQuote := func(w word) bool { return strings.HasSuffix(w.typed, "'") }
 	dash := slices.Index(args, "--")
 	for i, w := range words {
-		isForProgram := dash >= 0 && i > dash+1
+		isForProgram := dash >= 0 && i > dash+1 // the word after "--" names a program, and this word is one of its arguments
 		switch {
-		case w.isJSON:
+		case w.isJSON: // it has arrived as the user meant it
 		case escapedEnd.MatchString(w.typed):
 			return nil, endsInBackslash(i + 1)
 		case powerShellExpression.MatchString(w.typed):
@@ -99,6 +101,8 @@ func fromCmd(words []word) ([]string, error) {
 	return args, nil
 }
 
+// fromPowerShell checks the words of a line that PowerShell has passed on. Before version 7.3, it does not escape the double quotes
+// inside an argument, so they would get lost.
 func fromPowerShell(words []word) ([]string, error) {
 	args := values(words)
 	if slices.Contains(args, "-encodedCommand") && slices.Contains(args, "-inputFormat") {

@@ -76,6 +76,8 @@ const retriedNote = ({ by, note, result_ref, worker }) => html`<article>
 /** @param {Match} match @param {string[]} [parents] */
 function summary(match, parents = []) {
   const { claim } = match;
+  // `previous` lists the attempts that have ended.
+  const attemptCount = (claim?.previous?.length ?? 0) + (claim?.status === "held" ? 1 : 0);
   return card(
     "State",
     [
@@ -88,8 +90,7 @@ function summary(match, parents = []) {
         [claim?.question ? "Question to" : "Assigned to"]: claim?.for,
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
-        // `previous` lists the attempts that have ended. The label is "Last began" if the item has had more than one attempt.
-        [(claim?.previous?.length ?? 0) > (claim?.status === "held" ? 0 : 1) ? "Last began" : "Began"]: moment(claim?.acquired_at),
+        [attemptCount > 1 ? "Last began" : "Began"]: moment(claim?.acquired_at),
         Ended: ["done", "parked", "cancelled"].includes(claim?.status ?? "") && moment(claim?.ended_at),
         "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
         Job: !waitsToLand(claim) && silence(claim?.running),
@@ -135,15 +136,18 @@ const refOf = (v) => `${v.key}@${v.version}`;
 function roleOf(v, item) {
   const { input, result, claim } = item ?? {};
   const earlier = claim?.previous ?? [];
+  // If the input that the item ran with is listed as replaced, the key's newest version is the input that a retry would get.
   const editedSince = input?.ref && input.ref === earlier[0]?.input_ref;
-  return Object.entries({
+  const refsByRole = {
     Result: [result?.ref],
     Input: [input?.ref],
     "Earlier result": [claim?.retried?.result_ref],
     "Earlier input": earlier.map((a) => a.input_ref),
     "Partial work": earlier.flatMap((a) => a.partial_refs ?? a.outdated_refs),
     "Input for a retry": editedSince ? [`${v.key}@${item?.version}`] : [],
-  }).find(([, refs]) => refs.some((ref) => ref && shortRef(ref) === refOf(v)))?.[0];
+  };
+  const found = Object.entries(refsByRole).find(([, refs]) => refs.some((ref) => ref && shortRef(ref) === refOf(v)));
+  return found?.[0];
 }
 
 /** @param {Preview} preview */

@@ -104,33 +104,34 @@ const linkToAll = (status, found) =>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
 /**
+ * Builds the card "Needs you". It shows only the first rows of a long list, but the number in its header counts the others too.
  * @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items
  * @param {Conflict[]} conflicts
  * @param {Loaded<Trouble>} trouble
- * @param {Loaded<Answer<"listTriggers", "triggers">>} listed
+ * @param {Loaded<Answer<"listTriggers", "triggers">>} triggers
  * @param {Rule[]} budgets
  * @param {Session} session
  */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, session) {
-  const { board, cluster, counts, scope, questions, asked, asks } = session;
-  const groups = Object.entries({ stalled, parked });
+function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, triggers, budgets, session) {
+  // `questions` are messages from agents, and `asks` are items that jobs have assigned to a person.
+  const { board, cluster, counts, scope, questions, asked: questionCount, asks } = session;
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
   // A trigger has a `cause` while it finds its queue stalled. A schedule is `held_up` while it is due but cannot post.
-  const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
-  const overdue = listed.data?.triggers.filter((t) => t.held_up) ?? [];
+  const stalls = triggers.data?.triggers.filter((t) => t.cause) ?? [];
+  const overdue = triggers.data?.triggers.filter((t) => t.held_up) ?? [];
   const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
-  const rows = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts].flat().length;
-  const count = rows + asked + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
-  const isLoaded = [questions, asks, trouble, listed].every(({ data }) => data);
+  const wholeLists = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts];
+  const count = wholeLists.flat().length + questionCount + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
+  const isLoaded = [questions, asks, trouble, triggers].every(({ data }) => data);
   const body = html`<div class="needs">
     ${show(asks, firstAsks)}
-    ${show(listed, () => [stallTable(stalls), heldUpSchedules(overdue)])}
+    ${show(triggers, () => [stallTable(stalls), heldUpSchedules(overdue)])}
     ${budgetTable(budgets)}
     ${show(questions, (page) => [
       h(QuestionList, { page }),
-      page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
+      page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(questionCount)} questions</a></footer>`,
     ])}
     ${isLoaded && count + unlisted === 0 && empty("Nothing is stalled, parked or in conflict.")}
     ${table(notes, (note) => note, [
@@ -157,7 +158,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
     "Needs you",
     body,
     html`<span class="count ${count ? "bad" : "good"}">${number(count)}</span>
-    ${groups.map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
+    ${Object.entries({ stalled, parked }).map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
   );
 }
 
@@ -273,9 +274,11 @@ export function Now() {
   const { counts, scope } = session;
   const items = useLive((get) => loadItems(get, session), [scope]);
   const hasPhases = !scope && !counts?.without.includes("phase");
-  const on = useChanges({ pattern: scope, kind: ["phase_escalate", "phase_resolve", "execution_begin"] });
+  const phaseChanges = useChanges({ pattern: scope, kind: ["phase_escalate", "phase_resolve", "execution_begin"] });
   /** @type {Loaded<Conflict[]>} */
-  const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
+  const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], {
+    on: phaseChanges,
+  });
   const hasQueue = !counts?.without.includes("lease");
   const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope, countsRounds(session)], { everyMs: 3000 });
   const hasStalls = hasQueue && knowsStalls(session);
