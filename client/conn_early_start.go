@@ -28,12 +28,14 @@ func (e *endpoint) transportCredentials(failed func(error)) credentials.Transpor
 		return certs.Client(e.tlsConfig, failed)
 	}
 	waits := new(atomic.Bool)
-	return earlyStart{certs.Client(func() (*tls.Config, error) {
+	// watchedConfig returns the endpoint's TLS configuration, and sets waits if the client shows a certificate.
+	watchedConfig := func() (*tls.Config, error) {
 		config, err := e.tlsConfig()
 		if err != nil {
 			return nil, err
 		}
-		if config = config.Clone(); len(config.Certificates) > 0 {
+		config = config.Clone()
+		if len(config.Certificates) > 0 {
 			waits.Store(true)
 		}
 		if choose := config.GetClientCertificate; choose != nil {
@@ -46,9 +48,11 @@ func (e *endpoint) transportCredentials(failed func(error)) credentials.Transpor
 			}
 		}
 		return config, nil
-	}, failed), waits}
+	}
+	return earlyStart{certs.Client(watchedConfig, failed), waits}
 }
 
+// earlyStart wraps TLS credentials, and lets their first connection start early.
 type earlyStart struct {
 	credentials.TransportCredentials
 	waits *atomic.Bool // connections must wait for the server's settings, as usual
@@ -59,7 +63,7 @@ func (e earlyStart) Clone() credentials.TransportCredentials { return e }
 func (e earlyStart) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := e.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	// Only the first connection starts early. Later ones wait for the settings, so that a server which hangs up counts as
-	// unreachable.
+	// unreachable. Swap sets waits for those later ones, and tells whether this one must wait.
 	if err != nil || e.waits.Swap(true) {
 		return conn, info, err
 	}
@@ -100,12 +104,14 @@ func (c *earlyConn) Write(b []byte) (int, error) {
 	// the acknowledgement. Otherwise it is passed on, and its first three bytes give the length of its frame.
 	for rest.Len() > 0 && !c.dropped {
 		payload := rest.Next(c.passing)
-		out, c.passing = append(out, payload...), c.passing-len(payload)
+		out = append(out, payload...)
+		c.passing -= len(payload)
 		c.header = append(c.header, rest.Next(len(settingsAck)-len(c.header))...)
 		c.dropped = string(c.header) == settingsAck
 		if !c.dropped && len(c.header) == len(settingsAck) {
 			c.passing = int(c.header[0])<<16 | int(c.header[1])<<8 | int(c.header[2])
-			out, c.header = append(out, c.header...), nil
+			out = append(out, c.header...)
+			c.header = nil
 		}
 	}
 	if _, err := c.Conn.Write(append(out, rest.Bytes()...)); err != nil {

@@ -36,20 +36,24 @@ func unquoteValue(quoted string) []byte {
 	if !opens || !utf8.ValidString(rest) {
 		return nil
 	}
-	for value := make([]byte, 0, len(rest)); ; {
-		plain, _, escapes := strings.Cut(rest, `\`)
+	value := make([]byte, 0, len(rest))
+	// Each round takes the plain text up to the next escape, and then that escape.
+	for {
+		plain, _, hasEscape := strings.Cut(rest, `\`)
 		switch quote := strings.IndexByte(plain, '"'); {
 		// The closing quote ends the text, as it must.
 		case quote >= 0 && quote == len(rest)-1:
 			return append(value, plain[:quote]...)
 		// A quote comes too early, or the closing quote is missing.
-		case quote >= 0, !escapes:
+		case quote >= 0, !hasEscape:
 			return nil
 		}
 		letter, _, tail, err := strconv.UnquoteChar(rest[len(plain):], '"')
 		if err != nil {
 			return nil
 		}
-		value, rest = utf8.AppendRune(append(value, plain...), letter), tail
+		value = append(value, plain...)
+		value = utf8.AppendRune(value, letter)
+		rest = tail
 	}
 }

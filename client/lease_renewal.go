@@ -71,7 +71,9 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	}
 	inTime, movedOn := make(chan outcome), make(chan struct{})
 	defer close(movedOn)
-	via, link := route{e, e.expressFor(req) != nil}, e.meter.Begin(0)
+	via := route{to: e, express: e.expressFor(req) != nil}
+	const requestBytes = 0 // the size of a renewal is not counted
+	link := e.meter.Begin(requestBytes)
 	defer link.End()
 	listen := func() {
 		// The context ends before the try does, so that the node's silence is not recorded as a second failure.
@@ -100,7 +102,7 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	case <-time.After(d):
 		heard := min(e.meter.Quiet(), e.express.meter.Quiet()) < d
 		// Blame the node only if it is silent or no data moves. Otherwise the link is slow, and another node would be no faster.
-		if !heard || !link.Progressing(d, true) {
+		if !heard || !link.Progressing(d, heard) {
 			e.c.routes.failed(e, failedSilent, errSilent, nil)
 		}
 		return answer{}, unknown, errTryOver
@@ -110,7 +112,8 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 // renewAll sends one keepalive for the loops in part. In parallel, it sends a heartbeat for each lease that the keepalive does not
 // cover. It returns false if the keepalive failed, or if a heartbeat found the cluster unavailable.
 func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Duration) bool {
-	results, heartbeats := make(chan error), 0
+	results := make(chan error)
+	heartbeats := 0
 	for _, r := range part {
 		for _, lease := range r.loop.Leases() {
 			if lease.needsHeartbeat(r.floor) {

@@ -36,11 +36,12 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 	to := recipient.Parse(letter.To)
 	post.To, post.ToItems, post.ToAll = to.Names, to.Keys, to.All
 	if letter.ReplyTo > 0 {
-		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
+		post.Under = &boardpb.Post_Parent{Parent: letter.ReplyTo}
+		post.OnParentsDesk = true
 	}
 	res, err := w.send(ctx, &boardpb.Command{UnderItem: letter.Item, Op: &boardpb.Command_Post{Post: post}})
 	if letter.Item != "" && featureMessageFromItem.missingIn(err) {
-		res, err = w.Say(ctx, post)
+		res, err = w.Say(ctx, post) // the cluster is too old to record the sender's item, so send the message without it
 	}
 	// The board's own message speaks of desks, which the sender of a Letter does not deal with.
 	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" {
@@ -151,7 +152,9 @@ func (b *Board) waitsOutOutage(ctx context.Context, err error) bool {
 // is over.
 func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(waitMs int64) *wirepb.ReadRequest,
 	enough func(*wirepb.ReadResponse) bool) (*wirepb.ReadResponse, Read, error) {
-	for until, early := time.Now().Add(wait), 0; ; {
+	until := time.Now().Add(wait)
+	earlyAnswers := 0 // in a row
+	for {
 		asked := time.Now()
 		resp, at, err := b.read(ctx, ReadOptions{}, request(min(max(0, until.Sub(asked)), heldTry).Milliseconds()))
 		failed := err != nil && !b.waitsOutOutage(ctx, err)
@@ -159,12 +162,12 @@ func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(
 			return resp, at, err
 		}
 		if time.Since(asked) > time.Second {
-			early = 0
+			earlyAnswers = 0
 			continue
 		}
 		// The node answered early and with nothing, as one that is stopping does, so pause before asking again. If ctx ends
 		// meanwhile, the next read reports that.
-		_ = b.c.rest(ctx, min(backoff(early, 50*time.Millisecond, time.Second), time.Until(until)))
-		early++
+		_ = b.c.rest(ctx, min(backoff(earlyAnswers, 50*time.Millisecond, time.Second), time.Until(until)))
+		earlyAnswers++
 	}
 }

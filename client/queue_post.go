@@ -87,6 +87,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 		return total, err
 	}
 	defer leave()
+	// With Child, these are the loop that holds the parent's lease, that lease, and the step that the job is in.
 	var holder *Loop
 	var parent *boardpb.LeaseRef
 	var step string
@@ -114,12 +115,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	offset := 0
 	post := func(ctx context.Context, w writes) error {
 		for offset < count {
-			batch, err := list.batch(offset)
-			if given := len(batch); err == nil && opts.Ready != nil {
-				if batch, err = opts.Ready(batch, list.order[offset:offset+given]); err == nil && (len(batch) == 0 || len(batch) > given) {
-					err = fmt.Errorf("PostAllOptions.Ready returned %d items for a batch of %d", len(batch), given)
-				}
-			}
+			batch, err := readyBatch(list, offset, opts)
 			if err != nil {
 				return err
 			}
@@ -150,12 +146,14 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 		return nil
 	}
 	if opts.Child {
+		// One idempotency key is for one write, so the batches must not inherit the caller's. Track lets ofAllCommands correct the
+		// error of a batch if earlier ones were written.
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		err = post(ctx, holder.writes)
 		return total, ofAllCommands(ctx, err)
 	}
-	// A short list is posted without a loop, because opening and closing one would triple its commits. It then needs an idempotency
-	// key, so it falls back to a loop if the board has no room for another key.
+	// A short list is posted without a loop (a session on the board), because opening and closing one would triple its commits. The
+	// client then makes an idempotency key for the write. If the board has no room for another key, a loop is used after all.
 	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems {
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
@@ -166,12 +164,26 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	return total, err
 }
 
+// readyBatch returns the batch that begins at an offset of the list, after opts.Ready has prepared and perhaps shortened it.
+func readyBatch(list *backlog, offset int, opts PostAllOptions) ([]*boardpb.Item, error) {
+	batch, err := list.batch(offset)
+	if err != nil || opts.Ready == nil {
+		return batch, err
+	}
+	given := len(batch)
+	batch, err = opts.Ready(batch, list.order[offset:offset+given])
+	if err == nil && (len(batch) == 0 || len(batch) > given) {
+		err = fmt.Errorf("PostAllOptions.Ready returned %d items for a batch of %d", len(batch), given)
+	}
+	return batch, err
+}
+
 // checkBacklog looks up the prerequisites that are not in the list, runs the caller's check, and measures the room.
 // An item that was posted before may have unknown prerequisites, because they may have been purged since.
 func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) error {
-	early := concurrent.Start(func() map[string]bool { return b.findFirstPrerequisites(ctx, list) })
+	awaitLookups := concurrent.Start(func() map[string]bool { return b.findFirstPrerequisites(ctx, list) })
 	board, _, err := b.Describe(ctx, ReadOptions{})
-	found := early()
+	found := awaitLookups()
 	if err != nil {
 		return err
 	}
@@ -242,7 +254,8 @@ const prerequisitesAtOnce = 64
 // That saves a distant client a round trip for each. checkBacklog asks again for those that were not found, and reports any failure.
 func (b *Board) findFirstPrerequisites(ctx context.Context, list *backlog) map[string]bool {
 	lookups, found := map[string]func() bool{}, map[string]bool{}
-	for i := 0; i < list.needed.Len() && len(lookups) < prerequisitesAtOnce && b.c.node == nil; i++ {
+	isRemote := b.c.node == nil // a client inside a node has no round trips to save
+	for i := 0; isRemote && i < list.needed.Len() && len(lookups) < prerequisitesAtOnce; i++ {
 		key := list.needed.Key(i)
 		if _, listed := list.keys.Find(key); !listed {
 			lookups[key] = concurrent.Start(func() bool { has, _ := b.hasItem(ctx, key); return has })

@@ -31,19 +31,24 @@ func (w *leaderWait) fitPause(pause time.Duration) time.Duration {
 	return pause
 }
 
-// fitTry returns the time for a repeated try that would otherwise get d, in a call that must end at until. grace is how much later
-// the try's answer may still arrive. While there may be a leader, fitTry shortens a try only if another try can follow it.
+// fitTry returns how long a repeated try may take. d is the try's usual time, and until is when the call must end. grace is how
+// much later the try's answer may still arrive. While there may be a leader, fitTry shortens a try only if another try can follow it.
 func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try, grace time.Duration) {
 	left := w.left()
+	// repeat means that the request can safely be sent again. held means that the server may take as long as the try lasts.
 	mayShorten := !w.shortened && req.repeat && !req.held
 	switch {
 	case w.leaderless:
 		return min(d, max(left, shortestTry)), wayBack
 	case mayShorten && shortestTry < left && left < d:
-		w.shortened, w.owed = true, d
+		// This is the deciding try.
+		w.shortened = true
+		w.owed = d
 		return left, wayBack
 	}
-	d, w.owed = max(d, min(w.owed, time.Until(until)*3/4)), 0
+	// The try after the deciding one gets the time that is owed, as far as that leaves the call a quarter of its remaining time.
+	d = max(d, min(w.owed, time.Until(until)*3/4))
+	w.owed = 0
 	return d, 0
 }
 
@@ -52,18 +57,20 @@ func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try,
 func (w *leaderWait) note(ans answer, v verdict, elected bool) {
 	// Time in which the connection was moving data does not count.
 	w.start = w.start.Add(ans.excused)
-	// Only a late answer is trusted, because an early one may come from a node that has yet to notice the loss of its majority. A
-	// node can ask for more time for an election. Only the same node can take that back, because a node that is cut off says nothing
-	// about the others.
+	// Only a late answer is trusted, because an early one may come from a node that has yet to notice the loss of its majority.
 	late := time.Since(w.start) >= min(w.usual*3/4, majorityKnownAfter)
+	// A node can ask for more time for an election. Only the same node can take that back, because a node that is cut off says
+	// nothing about the others.
 	asksForTime := ans.electionDelay > 0 && late
 	takesRequestBack := ans.electionDelay == 0 && ans.from == w.electing
 	if asksForTime || takesRequestBack {
-		w.limit, w.electing = w.usual+ans.electionDelay, ans.from
+		w.limit = w.usual + ans.electionDelay
+		w.electing = ans.from
 	}
 	// The node still knows a leader, so the call is only slow. Its time begins anew, or one dead endpoint could end it.
 	if ans.led && late {
-		w.start, w.shortened = time.Now(), true
+		w.start = time.Now()
+		w.shortened = true // this answer has decided, so no later try is shortened to find out
 	}
 	switch {
 	// The node has answered. It knew no leader if it named none, and the call was not done or has an unknown outcome.

@@ -17,13 +17,15 @@ func (in writeInput) text() string { return in.Content + " " + in.Summary + " " 
 // uncited returns a note on the references that a write mentions but does not cite. The write has already succeeded, so a failed
 // read here costs only the note.
 func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
-	return w.Uncited(func(key string) uint64 {
-		page, _, _ := t.b.List(ctx, key, 1, "", ReadOptions{})
+	newestVersion := func(key string) uint64 {
+		const limit, after = 1, ""
+		page, _, _ := t.b.List(ctx, key, limit, after, ReadOptions{})
 		if len(page.GetItems()) == 0 {
 			return 0
 		}
 		return page.Items[0].Version
-	})
+	}
+	return w.Uncited(newestVersion)
 }
 
 // uncitedInItem is uncited for bb_append. If the board has dropped the entry as a duplicate, only the citations of the
@@ -31,8 +33,10 @@ func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
 func (t toolbox) uncitedInItem(ctx context.Context, in writeInput, r *boardpb.Result) string {
 	w := modeltext.Written{Text: in.text(), Cites: in.Cites, Own: fmt.Sprintf("%s@%d", r.Key, r.Version), Mend: modeltext.AppendAgain}
 	if r.DuplicateOf != "" {
+		// r names the earlier entry. Read it as the one newest version below r.Version+1.
 		earlier, _, _ := t.b.History(ctx, r.Key, 1, r.Version+1, ReadOptions{})
 		if len(earlier.GetEntries()) > 0 {
+			// The citations of this write were dropped with it, so they count only as mentions.
 			w.Text += " " + strings.Join(in.Cites, " ")
 			w.Cites = earlier.Entries[0].Cites
 		}

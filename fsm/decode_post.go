@@ -29,8 +29,8 @@ type setSlot struct {
 
 // reused is a pool of values. next hands out a zero value, which is valid until release.
 type reused[T any] struct {
-	room []*T
-	used int
+	room []*T // all values of the pool
+	used int  // how many of them, from the start, have been handed out
 }
 
 func (r *reused[T]) next() *T {
@@ -56,7 +56,7 @@ func (d *postDecoder) release() {
 	d.sets.release()
 }
 
-// eachMember decodes the bytes b into a message, except for the repeated field with the number num. It passes each element
+// eachMember decodes the bytes b into the message to, except for the repeated field with the number num. It passes each element
 // of that field to take instead. It returns false if b is malformed, or if take returns false.
 func eachMember(b []byte, num protowire.Number, to proto.Message, take func([]byte) bool) bool {
 	for len(b) > 0 {
@@ -86,17 +86,21 @@ func (d *postDecoder) enqueue(b []byte, c *boardpb.Command) bool {
 	})
 }
 
+// item is the fast path for one item. It returns false if it cannot decode b, as when b has a field that it does not know.
 func (d *postDecoder) item(b []byte, item *boardpb.Item) bool {
-	return inOrder(b, func(f field) (ok bool) {
+	return inOrder(b, func(f field) bool {
 		switch {
 		case f.is(1, protowire.BytesType):
-			item.Key, ok = d.keys.Of(f.bytes), utf8.Valid(f.bytes)
+			item.Key = d.keys.Of(f.bytes)
+			return utf8.Valid(f.bytes)
 		case f.is(2, protowire.BytesType):
-			item.Value, ok = slices.Clip(f.bytes), true // the state copies what it keeps
+			item.Value = slices.Clip(f.bytes) // the state copies what it keeps
+			return true
 		case f.is(3, protowire.VarintType):
-			item.Priority, ok = new(uint32(f.number)), true
+			item.Priority = new(uint32(f.number))
+			return true
 		}
-		return ok
+		return false
 	})
 }
 
@@ -105,7 +109,9 @@ func (d *postDecoder) txn(b []byte, c *boardpb.Command) bool {
 	c.Op = &boardpb.Command_Txn{Txn: o}
 	return eachMember(b, 2, o, func(b []byte) bool {
 		s := d.sets.next()
-		s.op.Op, s.arm.Set, o.Ops = &s.arm, &s.set, append(o.Ops, &s.op)
+		s.op.Op = &s.arm
+		s.arm.Set = &s.set
+		o.Ops = append(o.Ops, &s.op)
 		f, rest, ok := next(b)
 		isOnlySet := ok && len(rest) == 0 && f.is(1, protowire.BytesType)
 		return isOnlySet && decodeSet(f.bytes, &s.set) || proto.Unmarshal(b, &s.op) == nil

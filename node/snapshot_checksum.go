@@ -100,7 +100,7 @@ type checkedArrival struct {
 	from    io.Reader
 	content int64 // how many bytes are still to come before the checksum
 	sum     hash.Hash
-	stated  []byte
+	stated  []byte // the checksum at the snapshot's end, as far as it has arrived
 }
 
 func checkArrival(from io.Reader, size int64) io.Reader {

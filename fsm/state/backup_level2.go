@@ -13,8 +13,8 @@ import (
 const level2BoardBytes = 1 << 30
 
 // level3Feature returns the name of a feature that the record uses and level 2 cannot express, or "". Only features that a
-// user asked for count. Any setting or kind of record of level 3 counts as such a feature, unless stripLevel3 has a case for
-// it.
+// user asked for count. Those are the settings and the kinds of record of level 3, except for the kinds that stripLevel3
+// converts or leaves out.
 func level3Feature(r *boardpb.SnapshotRecord) string {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Head:
@@ -64,14 +64,15 @@ func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 	f := &fieldFilter{is: is, leads: map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}}
 	holders := map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}
 	var found []protoreflect.FieldDescriptor
-	for todo := []protoreflect.MessageDescriptor{recordArms.Parent().(protoreflect.MessageDescriptor)}; len(todo) > 0; todo = todo[1:] {
+	snapshotRecord := recordArms.Parent().(protoreflect.MessageDescriptor)
+	for todo := []protoreflect.MessageDescriptor{snapshotRecord}; len(todo) > 0; todo = todo[1:] {
 		for i := range todo[0].Fields().Len() {
 			switch d := todo[0].Fields().Get(i); {
 			case is(d):
 				found = append(found, d)
 			case d.Message() != nil:
 				holders[d.Message()] = append(holders[d.Message()], d)
-				if len(holders[d.Message()]) == 1 {
+				if len(holders[d.Message()]) == 1 { // this type is met for the first time
 					todo = append(todo, d.Message())
 				}
 			}
@@ -80,7 +81,7 @@ func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {
 	for ; len(found) > 0; found = found[1:] {
 		m := found[0].ContainingMessage()
 		f.leads[m] = append(f.leads[m], found[0])
-		if len(f.leads[m]) == 1 {
+		if len(f.leads[m]) == 1 { // m is now known to lead to a match, and so do the fields that hold it
 			found = append(found, holders[m]...)
 		}
 	}

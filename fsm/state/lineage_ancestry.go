@@ -30,7 +30,7 @@ const (
 	maxListedLinks  = 4096 // limits the items of a pattern times the pending items that come after it
 	maxListingScan  = 32 * maxListedInputs
 	maxInherited    = 512 // how many indirect sources the removal of a version looks through
-	ancestryMemory  = 384
+	ancestryMemory  = 384 // the bytes of memory that an Ancestry counts for, apart from its texts and links
 )
 
 type ancestryIndex struct {
@@ -62,7 +62,7 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 		x.s.budget.Spend(3 * budget.Read)
 		if item.GetResultRef() != "" {
 			v.Refs = append(v.Refs, keyRef(splitRef(item.ResultRef)))
-			// If the source was done again after l was granted, l began with an earlier result, which is not listed.
+			// If this source of l was done again after l was granted, l began with an earlier result, which is not listed.
 			v.Incomplete = v.Incomplete || lineage.StatusRev(item) > lineage.StatusRev(l) && lineage.OutdatedBy(l) != ""
 		} else if sentBack := item.GetRetried(); sentBack.GetRev() > lineage.StatusRev(l) && sentBack.ResultRef != "" {
 			// The source's result was sent back by a retry while l ran, so l began with that result.
@@ -79,10 +79,13 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 	for source := range lineage.Sources(l) {
 		switch {
 		case source.Link == lineage.Trigger: // a citation covers it
-		case x.s.budget.Overdrawn(), source.IsPattern() && !x.listInputs(x.afterGroup(source.Name), &room, add):
-			// The work budget is used up, or listInputs could not add all items of the pattern. Only the name is stored.
+		case x.s.budget.Overdrawn(): // no work is left for a look-up, so only the name is stored
 			v.Patterns = append(v.Patterns, source.Name)
-		case !source.IsPattern():
+		case source.IsPattern():
+			if listedAll := x.listInputs(x.afterGroup(source.Name), &room, add); !listedAll {
+				v.Patterns = append(v.Patterns, source.Name)
+			}
+		default:
 			add(x.itemOf(l, source))
 		}
 	}
@@ -118,10 +121,11 @@ func isEmptyAncestry(v *boardpb.Ancestry) bool {
 	return len(v.Refs)+len(v.Patterns) == 0 && !v.Incomplete
 }
 
-// listInputs calls each for the items of a group if they are few, and tells whether it has met all of them. room is how
+// listInputs calls each for the items of a pattern's group if they are few, and tells whether it has met all of them. room is how
 // many more items the Ancestry may list.
 func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bool {
-	left, scanned := g.now().items, 0
+	left := g.now().items // the items that have yet to be met
+	scanned := 0
 	if g.uncounted || left > *room {
 		return false
 	}
@@ -167,6 +171,8 @@ func (x *Txn) storeAncestry(at uint64, ref string, v *boardpb.Ancestry) {
 	b.indexAncestry(v, +1)
 }
 
+// indexAncestry adds a record to the indexes if sign is +1, and removes it if sign is -1. followMark then works out anew, for each
+// ref concerned, whether its Ancestry and its mark of invalidation can be given up.
 func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 	if v == nil {
 		return
@@ -207,10 +213,12 @@ func (b *board) isCited(ref string) (cited bool) {
 	return cited || b.lineage.firings.has(ref)
 }
 
+// ancestry copies into a fork the records that existed at the rev from which it is made.
 func (f *forking) ancestry() {
 	ancestryTable.walk(f.then, func(v *boardpb.Ancestry) bool { return v.Rev > f.then.Rev() || f.carry("ancestry", v, 0) })
 }
 
+// ancestry checks that all refs in the records are well formed.
 func (s *soundness) ancestry() {
 	isNoRef := func(text string) bool {
 		ref, why := ParseRef(text)

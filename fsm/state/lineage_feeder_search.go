@@ -30,8 +30,9 @@ type feederSearch struct {
 	patterns   []Pattern
 	passedOver uint64 // feeders that cannot run, because they are parked, paused or stuck
 
-	inVain             map[obstacle]bool
-	scanned, stuckWork int
+	inVain    map[obstacle]bool // caches the answers of waitsInVain
+	scanned   int               // the keys that scan has looked at
+	stuckWork int               // the work that has gone into finding out whether feeders are stuck
 }
 
 // obstacle is an item or a pattern that a feeder waits for.
@@ -54,10 +55,12 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 		}
 		return
 	}
-	fed, triggers := widestPatterns(follower.After), x.b.triggers.awaited
+	// fed has the patterns that the follower comes after. s.patterns has those of the items that can feed them.
+	fed := widestPatterns(follower.After)
+	triggers := x.b.triggers.awaited
 	s := feederSearch{x: x, follower: follower, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
 	x.s.budget.Spend(changePrice(follower) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
-	var found, next string
+	var found, next string // the feeder, and the key at which a later commit goes on
 	// Items that a trigger has yet to post count as a feeder too. The pattern of their keys stands for them.
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
 		if postsIntoAny(prefix, fed) || postsIntoAny(prefix, s.patterns) {
@@ -67,8 +70,11 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	pass, from := f.Pass, f.From
 	if found == "" && pass == 0 {
 		// If pass 0 ends without a feeder, pass 1 follows, unless the follower has to wait in any case.
-		if found, next = s.scan(cmp.Or(from, follower.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
-			pass, from, s.passedOver = 1, aboveAllKeys, 0
+		found, next = s.scan(cmp.Or(from, follower.Lineage.GetFeeder()))
+		if found == "" && next == "" && !s.waitsAnyway() {
+			pass = 1
+			from = aboveAllKeys
+			s.passedOver = 0
 		}
 	}
 	if found == "" && pass > 0 {
@@ -79,11 +85,13 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 		return
 	}
 	x.endFollowUp(f)
-	x.setFeeder(follower, found, found == "" && pass > 0, s.passedOver)
+	hasNone := found == "" && pass > 0
+	x.setFeeder(follower, found, hasNone, s.passedOver)
 }
 
 // setFeeder stores the result of a search in a follower. hasNone says that a search of all keys has found no feeder.
 func (x *Txn) setFeeder(follower *boardpb.Lease, feeder string, hasNone bool, passedOver uint64) {
+	// The stored count of feeders that were passed over stays, unless the search was complete and the follower is not running.
 	if !hasNone || isHeld(follower) {
 		passedOver = follower.Lineage.GetGaps().GetFeeders()
 	}
@@ -95,9 +103,9 @@ func (x *Txn) setFeeder(follower *boardpb.Lease, feeder string, hasNone bool, pa
 	}
 	follower = CloneLease(follower)
 	lineage.Change(follower, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
+	x.PutLease(follower)
 	// A follower whose pattern has had no item yet is stuck unless it has a feeder. So when it gains or loses its feeder, the
 	// feeders that wait for it may become stuck or free, and all followers must search again.
-	x.PutLease(follower)
 	if follower.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(follower) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
 	}
@@ -120,7 +128,7 @@ func (s *feederSearch) scan(from string) (found, next string) {
 		prefixes = append(prefixes, p.Prefix())
 	}
 	slices.Sort(prefixes)
-	var ranges []string
+	var ranges []string // the prefixes, without those that a shorter one covers
 	for _, prefix := range prefixes {
 		if len(ranges) == 0 || !strings.HasPrefix(prefix, ranges[len(ranges)-1]) {
 			ranges = append(ranges, prefix)
@@ -139,12 +147,15 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			}
 			s.scanned++
 			s.x.s.budget.Spend(budget.Key * len(s.patterns))
-			if workBefore := s.stuckWork; s.mustAwait(key, r.newest().now) {
-				// If the check for being stuck ran out of work, of which earlier feeders had used a part, the answer is in doubt.
-				// The next commit then judges this feeder again, with all of maxStuckWork.
-				found = key
-				if workBefore > 0 && s.stuckWork > maxStuckWork {
+			workBefore := s.stuckWork
+			if s.mustAwait(key, r.newest().now) {
+				// The answer is in doubt if the check for being stuck ran out of work, and earlier feeders had used a part of
+				// that work. The next commit then judges this feeder again, with all of maxStuckWork.
+				isInDoubt := workBefore > 0 && s.stuckWork > maxStuckWork
+				if isInDoubt {
 					found, next = "", key
+				} else {
+					found = key
 				}
 			}
 			return found+next == ""
@@ -161,8 +172,9 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 		return false
 	}
 	s.x.s.budget.Spend(2 * budget.Read)
+	l := stored.lease()
 	// A peer comes after the same pattern as the follower, and matches that pattern itself. The follower does not wait for peers.
-	l, isPeer := stored.lease(), false
+	isPeer := false
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
 		isPeer = isPeer || slices.Contains(s.follower.After, entry) && p.Match(key)
@@ -241,5 +253,5 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 		}
 	}
 	feederIsItem := feeder != "" && !strings.Contains(feeder, "*") // a pattern stands for items that a trigger owes
-	return inVain || feederIsItem && s.waitsInVain(obstacle{feeder, true})
+	return inVain || feederIsItem && s.waitsInVain(obstacle{name: feeder, viaFeeder: true})
 }

@@ -28,13 +28,16 @@ func (x *Txn) CountGrant(key string) {
 			continue
 		}
 		r = CloneRule(r)
-		newest, slotMs := &boardpb.Grants{TMs: x.T(), Count: 1}, (r.Rate.PerMs+rateSlots-1)/rateSlots
+		newest := &boardpb.Grants{TMs: x.T(), Count: 1}
+		slotMs := (r.Rate.PerMs + rateSlots - 1) / rateSlots
+		// If the last grants fall into the same time slot, merge them into the new one.
 		if last := len(r.Grants) - 1; last >= 0 && r.Grants[last].TMs/slotMs == x.T()/slotMs {
 			newest.Count += r.Grants[last].Count
 			r.Grants = r.Grants[:last]
 		}
 		r.Grants = append(slices.Clip(r.Grants), newest)
-		ruleTable.put(x, r.Pattern, r, false)
+		const drop = false
+		ruleTable.put(x, r.Pattern, r, drop)
 	}
 }
 
@@ -94,6 +97,8 @@ func (x *Txn) ForgetGrants() {
 
 // followRate runs when a rule changes from old to r. It moves the deadline at which the rule's windows next slide. The grace
 // period after an election does not delay this deadline, because no client has to renew it.
+//
+// The deadline is kept in s.deadlines and in s.delays. It is in s.usedUpRates too if the rule may be holding claims back.
 func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
 	if t := nextSlide(old); t > 0 {
 		d := Deadline{t, b.name, DeadlineRate, old.Pattern}

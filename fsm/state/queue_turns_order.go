@@ -8,7 +8,7 @@ import "slices"
 // The ready queue is divided into sections. The items of one section have the same assignee and the same rules.
 
 // lane holds the ready items of one group in one section. A section under a fair rule thus holds each item twice: in its own
-// order, and in a lane. The first claim on a section builds its lanes, and the time of that affects no answer.
+// order, and in a lane. The first claim on a section builds its lanes. No answer depends on when they are built.
 //
 // Fair rules may be nested. Only the innermost one needs lanes, because each rule further out has all items of the section in one
 // group.
@@ -54,10 +54,11 @@ func (g *turnGroup) move(to standing) {
 func (s *section) lane(g *turnGroup) *lane {
 	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
 	if i < 0 {
-		// Append a lane, whose index becomes i.
-		i, g.lanes = len(g.lanes), append(g.lanes, lane{section: s})
+		i = len(g.lanes)
+		g.lanes = append(g.lanes, lane{section: s})
+		// g.room is the array behind g.lanes while that has one lane. With more, append has moved them, so the old copy can go.
 		if i > 0 {
-			clear(g.room[:]) // room backs only a single lane, so append has copied the lanes elsewhere
+			clear(g.room[:])
 		}
 		s.turns.Set(g.turn())
 	}
@@ -81,6 +82,7 @@ func (s *section) buildLanes() bool {
 	if s.fair != nil {
 		return true
 	}
+	// Find the innermost fair rule, whose groups begin furthest into the key.
 	for _, r := range s.rules {
 		if r.fair() && (s.fair == nil || r.groupAt > s.fair.groupAt) {
 			s.fair = r
@@ -103,21 +105,23 @@ func (s *section) dropLanes() {
 // and passes over the keys that skip accepts. If that leaves a group nothing, it tries the next group. It gives up on a group
 // after maxSkipped items, and altogether after maxSkipped such groups.
 func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item queued) {
-	groups := 0
+	groupsTried := 0
 	s.turns.Scan(func(t turn) bool {
-		skipped := 0
-		s.fair.recent = t.group
+		itemsTried := 0
+		s.fair.recent = t.group // a cache, because the claim will ask for this group again
 		s.lane(t.group).items.Scan(func(next queued) bool {
 			if next.pos > after {
-				skipped++
+				itemsTried++
 				if skip == nil || !skip(next.key) {
 					item = next
 				}
 			}
-			return item.pos == 0 && skipped < maxSkipped
+			return item.pos == 0 && itemsTried < maxSkipped
 		})
-		groups += min(skipped, 1)
-		return item.pos == 0 && groups < maxSkipped
+		if itemsTried > 0 {
+			groupsTried++
+		}
+		return item.pos == 0 && groupsTried < maxSkipped
 	})
 	return item
 }
@@ -150,8 +154,10 @@ func choose(offers []offer) string {
 				next = r.groupOf(o.key)
 			}
 		}
-		if left := slices.DeleteFunc(offers, func(o offer) bool { return !under(o) || r.groupOf(o.key) != next }); len(left) < len(offers) {
-			return choose(left)
+		// next is now the group whose turn it is. If all offers are of that group, the next rule further in decides.
+		ofNext := slices.DeleteFunc(offers, func(o offer) bool { return !under(o) || r.groupOf(o.key) != next })
+		if len(ofNext) < len(offers) {
+			return choose(ofNext)
 		}
 	}
 	return first.key

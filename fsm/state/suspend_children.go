@@ -12,7 +12,8 @@ import (
 
 // The items that a job posts are its children. For each, the board keeps a mark: an Awaited record without the name of a wait.
 // A job runs again from the top after a wait, and each run must post the same children, or skip the step that has posted
-// them. This file keeps the marks, and finds the runs that differ.
+// them. This file keeps the marks, and finds the runs that differ. Each run is an attempt, and is known by the generation of its
+// lease, which rises from one attempt to the next.
 
 // MarkChild makes an item a child of a held one. The mark must have its Item, Assignee, InputSum and Step.
 func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
@@ -26,7 +27,9 @@ func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	x.ensureJobRecord(parent)
 	x.noteProgress(parent)
 	x.noteNewestWork(parent.Key, mark.Item)
-	mark.Key, mark.Generation, mark.Rev = x.JobWait(parent.Key, "").Key, parent.Generation, x.PendingRev()
+	mark.Key = x.JobWait(parent.Key, "").Key // the wait without a name is the job's own record
+	mark.Generation = parent.Generation
+	mark.Rev = x.PendingRev()
 	x.putAwaited(mark)
 }
 
@@ -65,6 +68,7 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
 	for _, pattern := range w.Patterns {
 		x.eachChild(w.Key, pattern, func(mark *boardpb.Awaited) bool {
+			// The child was posted by this attempt, which has only now reached the wait, or by one that has not got the answer.
 			cameBeforeWait := mark.Generation == generation || mark.Generation > w.AnsweredGeneration
 			if cameBeforeWait && x.Awaited(w.Key, w.Name, mark.Item) == nil {
 				found = true
@@ -75,9 +79,9 @@ func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool)
 	return found
 }
 
-// SupersededChild looks among a job's children that match a pattern. It returns a child that the job no longer posts, if a later
-// run has posted other such children, and otherwise "". A wait for the pattern would then mix the children of both runs. If the
-// later runs post none of them, nothing is mixed.
+// SupersededChild finds out whether a job's wait for a pattern would mix the children of two runs. That happens if the job no longer
+// posts one matching child, and a later run has posted another. It returns the child that is no longer posted, or "" if nothing
+// would be mixed.
 func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 	var oldest *boardpb.Awaited // of the children that the job has left out without a reason that the board knows
 	var newestGeneration uint64
@@ -144,8 +148,8 @@ func (x *Txn) HasSeenEndOf(job *boardpb.Lease, item string) bool {
 	})
 }
 
-// FirstChild returns a child of any job whose key has a prefix and passes a test, or "". It looks at up to limit keys.
-// What this Txn staged does not show.
+// FirstChild returns the first key with a prefix that passes a test and is the child of some job, or "". It looks at up to limit
+// keys, and does not see the keys that this Txn has staged.
 func (x *Txn) FirstChild(prefix string, limit int, test func(key string) bool) (child string, scanned int) {
 	x.LeaseKeys(prefix, func(key string) bool {
 		if scanned == limit || !strings.HasPrefix(key, prefix) {

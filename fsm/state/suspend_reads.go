@@ -31,14 +31,15 @@ func (b *Board) Awaited(key, name, item string) *boardpb.Awaited {
 	return nil
 }
 
-// JobWaits visits the waits of an item whose names sort behind after, until each returns false.
+// JobWaits calls each for the waits of an item, until a call returns false. It begins behind the wait with the name after.
 func (b *Board) JobWaits(key, after string, each func(*boardpb.JobWait) bool) {
 	jobWaitTable.in(b.published).ascend(jobWaitID(key, after+"\x00"), b.at, func(_ string, w *boardpb.JobWait) bool {
 		return w.Key == key && (!b.keepsWaitsOf(key, w.Generation) || each(w))
 	})
 }
 
-// AwaitedItems visits the items of a wait whose keys sort behind after. With the name "", it visits the job's children.
+// AwaitedItems visits the items of a wait, and begins behind the item with the key after. With the name "", it visits the job's
+// children.
 func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited) bool) {
 	awaitedTable.in(b.published).ascend(awaitedID(key, name, after+"\x00"), b.at, func(_ string, a *boardpb.Awaited) bool {
 		isOfWait := a.Key == key && a.Name == name
@@ -46,7 +47,7 @@ func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited
 	})
 }
 
-// AllAwaited visits the children and the awaited items of all jobs, by the key of the item, from one key on.
+// AllAwaited visits the children and the awaited items of all jobs, in the order of the items' keys. It begins at the key from.
 func (b *Board) AllAwaited(from string, each func(*boardpb.Awaited) bool) {
 	awaitedIn(b, treesOf(b).awaited, from, each)
 }

@@ -11,7 +11,7 @@ import (
 
 // postedItem is what the account needs to know of an item to tell whether a selection takes it.
 type postedItem struct {
-	slot
+	slot            // the item's board and key
 	needs           []string
 	done, cancelled bool
 }
@@ -26,7 +26,8 @@ func (s selected) all() []string { return slices.Concat(s.keys, s.dependents) }
 func (acc *account) post(s slot, needs []string) {
 	if acc.items[s] == nil {
 		it := &postedItem{slot: s, needs: needs}
-		acc.items[s], acc.posted = it, append(acc.posted, it)
+		acc.items[s] = it
+		acc.posted = append(acc.posted, it)
 	}
 }
 
@@ -55,7 +56,8 @@ func (acc *account) choose(board string, s *boardpb.Selection, byDefault ...boar
 	named := func(key string) bool { return slices.Contains(s.GetKeys(), key) || matchesAny(key, s.GetPattern()) }
 	for _, it := range acc.posted {
 		if it.board == board && named(it.key) && slices.Contains(statuses, acc.status(it)) {
-			items, keys = append(items, it), append(keys, it.key)
+			items = append(items, it)
+			keys = append(keys, it.key)
 		}
 	}
 	return items, keys
@@ -69,17 +71,20 @@ func (acc *account) cancel(board string, o *boardpb.CancelItems) {
 		earlier, _ := acc.choose(board, o.Items, boardpb.ItemStatus_ITEM_STATUS_CANCELLED)
 		items = append(items, earlier...)
 	}
+	// items grows in this loop, so the dependents of dependents are found too.
 	for i := 0; o.Dependents && i < len(items); i++ {
 		for _, it := range acc.posted {
 			isDependent := it.board == board && slices.Contains(it.needs, items[i].key)
 			if isDependent && !it.ended() && !slices.Contains(items, it) {
-				items, taken.dependents = append(items, it), append(taken.dependents, it.key)
+				items = append(items, it)
+				taken.dependents = append(taken.dependents, it.key)
 			}
 		}
 	}
 	for _, it := range items {
 		acc.end(it.slot, causeCancelled)
-		it.cancelled, acc.trials.parked[it.slot] = true, false
+		it.cancelled = true
+		acc.trials.parked[it.slot] = false
 	}
 	acc.selected[placeOf(acc.at)] = taken
 }

@@ -21,11 +21,13 @@ func steady(h *history.History, a *Order) (found []Finding) {
 	}
 	nodes := members(h, a)
 	ops, commits := answerablesOf(h, nodes), commitTimes(h)
-	for _, s := range quiet(h, 0, len(nodes)) {
+	// quiet lists the spans in which a majority was connected, and no fault began or ended.
+	const minLength = 0
+	for _, s := range quiet(h, minLength, len(nodes)) {
 		if s.from == 0 {
 			s.from = h.Ops[0].Invoke // the cluster was founded before the load began
 		} else {
-			s.from += cmp.Or(h.Run.Failover, failover)
+			s.from += cmp.Or(h.Run.Failover, failover) // the cluster may need this long to recover from the fault before
 		}
 		if s.from < s.to {
 			found = slices.Concat(found, s.stalls(ops, commits), s.elections(h.Roles))

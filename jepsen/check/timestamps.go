@@ -28,13 +28,13 @@ func Timestamps(h *history.History, a *Order) (found []Finding) {
 		if first := slices.IndexFunc(calls, (*history.Applied).OK); first >= 0 {
 			r := calls[first]
 			stamped := time.UnixMilli(r.Result.GetWallMs()).Sub(h.Run.Began)
-			// A node's clock may differ from the harness's by amiss. The upper bound allows for that twice, because the
-			// board's wall time may also stand still for as long.
+			// The constant amiss is how far a node's clock may be from the harness's. The upper bound allows for that twice,
+			// because the board's wall time may also stand still for as long.
 			if stamped < op.Invoke-amiss || stamped > op.Return+2*amiss {
 				found = append(found, violation("L10", "%s of %s ran from %v to %v, when all clocks were right, and has the timestamp %v",
 					op.Kind, op.Client, op.Invoke, op.Return, stamped).causedBy(r))
 			}
-			if len(found) == mostTold {
+			if len(found) == mostTold { // no more findings of one kind are reported
 				return found
 			}
 		}

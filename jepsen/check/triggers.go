@@ -70,6 +70,7 @@ func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
 			}
 		}
 	}
+	// judgeWrite has removed the items of all writes, so those that are left have no cause.
 	for _, value := range slices.Sorted(maps.Keys(c.items)) {
 		c.say(violation("P2", "%s is an item for the value %q, which nobody sent", c.items[value][0].entry.Key, value))
 	}
@@ -85,7 +86,7 @@ type firingCheck struct {
 	leases   map[string]*boardpb.Lease
 	items    map[string][]firedItem // by the value of their cause, until its write is judged
 	postedAt map[string]uint64      // the rev of each item
-	met      map[State]int
+	met      map[State]int          // how often the run has reached each state
 	found    []Finding
 }
 
@@ -113,7 +114,9 @@ func (c *firingCheck) read(f history.Final) {
 	}
 	at := slices.IndexFunc(c.spans, func(s *triggerSpan) bool { return strings.HasPrefix(e.Key, s.prefix) })
 	if at < 0 {
-		c.written[string(e.Value)], c.byRef[versionRef(e)] = e, e
+		// No trigger posts under this key, so a client wrote the entry.
+		c.written[string(e.Value)] = e
+		c.byRef[versionRef(e)] = e
 		return
 	}
 	item := firedItem{entry: e, trigger: c.spans[at]}
@@ -121,7 +124,8 @@ func (c *firingCheck) read(f history.Final) {
 		c.say(violation("P3", "the input of %s cannot be read: %v", e.Key, err))
 	}
 	value := string(item.input.Value)
-	c.items[value], c.postedAt[e.Key] = append(c.items[value], item), e.Rev
+	c.items[value] = append(c.items[value], item)
+	c.postedAt[e.Key] = e.Rev
 }
 
 // judgeWrite checks that a write has one item from each trigger that matched it (P1), and no other item (P2).

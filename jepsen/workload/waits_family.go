@@ -37,7 +37,8 @@ func (f family) kind() int { return int(f) % familyKinds }
 // children returns the items that the parent posts. The input of each is the status in which it is to end.
 func (f family) children() (all []*boardpb.Item) {
 	for i := range childrenPerParent {
-		fate, last := terms.Done, i == childrenPerParent-1
+		fate := terms.Done
+		last := i == childrenPerParent-1
 		switch {
 		case last && f.kind() == oneParked:
 			fate = terms.Parked
@@ -64,9 +65,11 @@ func (f family) wait() *boardpb.WaitFor {
 	case oneMissing:
 		wait.Items = append(wait.Items, "children/none")
 	case oneNeverClaimed:
-		wait.Items, wait.TimeoutMs = append(wait.Items, "crowd/0"), proto.Int64(3000)
+		wait.Items = append(wait.Items, "crowd/0")
+		wait.TimeoutMs = proto.Int64(3000)
 	case besideTheCrowd:
-		wait.Items, wait.TimeoutMs = append(wait.Items, crowdItems), proto.Int64(1500)
+		wait.Items = append(wait.Items, crowdItems)
+		wait.TimeoutMs = proto.Int64(1500)
 	}
 	return wait
 }

@@ -35,8 +35,8 @@ export class Silence extends Error {}
 
 const MAX_UNVERIFIED_BYTES = 1 << 20;
 /**
- * How often the watchdog ignores a timeout because the event loop was blocked. A request advances by one iteration of the event loop
- * between two blocks, and even one on a new TLS connection needs fewer iterations than this.
+ * How many timeouts the watchdog ignores because the event loop was blocked. Between two blocked spells, a request gets one iteration
+ * of the event loop. Even a request on a new TLS connection needs fewer iterations than this.
  */
 const MAX_BLOCKED_SPELLS = 8;
 
@@ -138,7 +138,9 @@ export class Endpoint {
     const request = this.#transport.request(Object.assign({ method, path, headers }, this.#address, options, forDialer));
     const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
-    let [received, over, blockedSpellsLeft] = [0, false, MAX_BLOCKED_SPELLS];
+    let received = 0;
+    let over = false;
+    let blockedSpellsLeft = MAX_BLOCKED_SPELLS;
     const abort = (error: unknown) => {
       if (over) return;
       dialing?.abort();
@@ -174,8 +176,10 @@ export class Endpoint {
       signal?.removeEventListener("abort", abort);
     };
     const reply = new Promise<Reply>((resolve, reject) => {
-      const [ready, connected] = [this.#transport === https ? "secureConnect" : "connect", () => (exchange.sent = true)];
-      request.on("socket", (socket) => (request.reusedSocket || this.dialer ? connected() : socket.once(ready, connected)));
+      const readyEvent = this.#transport === https ? "secureConnect" : "connect";
+      const markSent = () => (exchange.sent = true);
+      // A socket that is reused, or that comes from the proxy's dialer, is connected already.
+      request.on("socket", (socket) => (request.reusedSocket || this.dialer ? markSent() : socket.once(readyEvent, markSent)));
       request.on("error", (error: NodeJS.ErrnoException) => {
         reject(!exchange.sent && isTlsFailure(error) ? new WrongServer(error.message) : error);
       });

@@ -53,22 +53,26 @@ var stallAdvice = map[string]string{
 func NoticeStalls(x *state.Txn) {
 	x.Stalled(func(name string, on state.Pattern, items stall.Items) bool {
 		x.Budget().Spend(4 * budget.Change)
-		t, onBoard := x.EditTrigger(name), ""
+		t := x.EditTrigger(name)
+		onBoard := ""
 		if x.BoardName() != state.DefaultBoard {
 			onBoard = " -b " + x.BoardName()
 		}
 		cause, hold := causeOfStall(x, t, on, items)
-		rule, spent := hold.Rule.GetPattern(), ""
+		rule := hold.Rule.GetPattern()
 		// The suggested command must repeat the budget's time window. Otherwise it would add a second budget.
+		blankBudget := ""
 		if hold.Budget != nil {
-			spent = budgettext.Blank(hold.Budget.Budget)
+			blankBudget = budgettext.Blank(hold.Budget.Budget)
 		}
-		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", spent)
+		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", blankBudget)
 		s := t.Stall
 		if x.AtLevel(state.Level6) {
 			s.Notices = stall.NoticesOf(s, x.T())
 		}
-		s.Cause, s.Reason, s.CheckTMs = cause, t.On+stalledAfterName+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
+		s.Cause = cause
+		s.Reason = t.On + stalledAfterName + words.Replace(stallAdvice[cause])
+		s.CheckTMs = x.T() + min(t.StalledForMs, recheckMs)
 		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
 		if x.AtLevel(state.Level6) {
 			stall.Notify(t, x.T(), post)
@@ -90,7 +94,7 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	// Attempts that ended early in a stall do not explain the rest of it.
 	endedLately := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2)
 	allAreDelayed := items.Delayed > 0 && items.Held+items.Ready == 0
-	tried := endedLately || allAreDelayed
+	tried := endedLately || allAreDelayed // workers seem to have tried the items lately
 	// A rule may stop only some of the items. If others run and the queue still stalls, the rule is not all that is wrong.
 	othersRun := items.Held > 0 || items.Delayed > 0 && tried
 	ruleStops := hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget
@@ -123,7 +127,7 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "no_worker", state.Hold{}
 	case workersRest, failing == 0 && tried && items.Postponed > items.Failed:
 		return "postponed", state.Hold{}
-	case fails && !x.HasRoom(0):
+	case fails && !x.HasRoom(0): // the board or the cluster is over its limit even without one more byte
 		return "full", state.Hold{}
 	case fails:
 		return "outage", state.Hold{}
@@ -162,10 +166,12 @@ func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 	spaces := x.ClaimedSpaces(on)
 	look := func(principal string) {
 		x.Budget().Spend(budget.Read)
-		claimant := x.Claimant(principal, true)
-		key, hold = cmp.Or(key, x.FirstClaimable(on, spaces, claimant, 0)), cmp.Or(hold, x.PatternHold(on, spaces, claimant))
+		const takesAttachments, afterPosition = true, 0
+		claimant := x.Claimant(principal, takesAttachments)
+		key = cmp.Or(key, x.FirstClaimable(on, spaces, claimant, afterPosition))
+		hold = cmp.Or(hold, x.PatternHold(on, spaces, claimant))
 	}
-	look("")
+	look("") // the items that are open to all
 	x.Workers(func(w *boardpb.Loop) { look(w.Principal) })
 	if key != "" {
 		return key, state.Hold{}

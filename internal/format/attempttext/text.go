@@ -60,15 +60,15 @@ func Runs(a *wirepb.AttemptRow) bool { return a.EndedBy == boardpb.EndedBy_ENDED
 
 // Course says where an attempt ran, for how long, and how it ended.
 func Course(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
-	text, where := Name(a, all...)+labelled(" by ", a.Worker), labelled(" on ", Where(a.Process))
+	text := Name(a, all...) + labelled(" by ", a.Worker) + labelled(" on ", Where(a.Process))
 	if Runs(a) {
-		text += where + " has run for " + span(a.RanMs)
+		text += " has run for " + span(a.RanMs)
 		if a.QuietMs != nil {
 			text += ", and last printed " + span(*a.QuietMs) + " ago"
 		}
 		return text
 	}
-	text += where + " ended"
+	text += " ended"
 	if a.BeganWallMs > 0 {
 		text += " after " + span(a.RanMs)
 	}
@@ -89,7 +89,7 @@ func Progress(a *wirepb.AttemptRow) string {
 
 // Latest is the progress and the last line of an attempt, or "".
 func Latest(a *wirepb.AttemptRow) string {
-	if strings.HasSuffix(strings.TrimSpace(a.GetReason()), a.GetLastLine()) { // Course has it already
+	if strings.HasSuffix(strings.TrimSpace(a.GetReason()), a.GetLastLine()) { // Course shows the line, as the end of the reason
 		return Progress(a)
 	}
 	return Join(Progress(a), labelled("last line: ", a.GetLastLine()))
@@ -119,6 +119,7 @@ func Trouble(p *wirepb.ProcessRow) string {
 	if p.ProbeInMs > 0 {
 		text += "; the next in " + span(max(p.ProbeInMs, 1000)) + ", or when you restart it"
 	}
+	// During a ride-out, the board saves each item's last attempt until a suspected outage has passed.
 	if p.RidesOutMs > 0 {
 		text += "; its ride-out ends in " + span(max(p.RidesOutMs, 1000))
 	}

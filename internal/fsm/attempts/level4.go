@@ -11,9 +11,9 @@ import (
 	"raftboard/fsm/state"
 )
 
-// These rules serve old logs and clusters at feature level 4. There, a worker backs off only while another worker of the queue
-// is not failing too, while agents or scripts complete items, or if it asks to. A streak records a worker's failures since its last
-// success, and a probe is an item that it gets while it backs off.
+// These rules serve old logs and clusters at feature level 4. There, a failing worker backs off in only three cases: another
+// worker of the queue is not failing, agents or scripts complete items, or the worker has asked to back off even when it is alone.
+// A streak records a worker's failures since its last success, and a probe is an item that it gets while it backs off.
 
 // pauseBeforeSuccessMs caps the pause of a failing worker while nobody else has completed an item. It is short, because
 // the other workers may hang, and the items may be what is bad.
@@ -23,19 +23,24 @@ const pauseBeforeSuccessMs = 4000
 func isSuspect(s *boardpb.FailureStreak) bool { return len(s.GetKeys()) >= backOffAfter }
 
 func (c *Crew) backOffAtLevel4(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
-	s, now := c.Board.FailureStreak(worker), c.Board.T()
+	s := c.Board.FailureStreak(worker)
+	now := c.Board.T()
 	if !isSuspect(s) {
 		return false, 0
 	}
 	agentSucceeded := s.OthersTMs > 0 && now-s.OthersTMs < longestPauseMs
-	if !worker.Process.BacksOffAlone && !agentSucceeded && c.find(s.Keys[len(s.Keys)-1], func(m member) bool { return !m.unfit }) == nil {
+	lastFailedKey := s.Keys[len(s.Keys)-1]
+	isHealthy := func(m member) bool { return !m.unfit }
+	if !worker.Process.BacksOffAlone && !agentSucceeded && c.find(lastFailedKey, isHealthy) == nil {
 		return false, 0 // nobody does better, so the items are to blame
 	}
 	longest := int64(pauseBeforeSuccessMs)
 	if s.OthersSucceeded || worker.Process.BacksOffAlone {
 		longest = longestPauseMs
 	}
-	return true, max(0, s.TMs+min(int64(firstPauseMs)<<min(s.Probes, 16), longest)-now)
+	// The pause counts from the last failure, and doubles with each probe.
+	pause := min(int64(firstPauseMs)<<min(s.Probes, 16), longest)
+	return true, max(0, s.TMs+pause-now)
 }
 
 func chooseAtLevel4(x *state.Txn, worker *boardpb.Loop, claim Claim) (c Choice) {
@@ -46,6 +51,7 @@ func chooseAtLevel4(x *state.Txn, worker *boardpb.Loop, claim Claim) (c Choice) 
 			return Choice{Why: boardpb.FieldBackingOff, PauseMs: cmp.Or(pauseMs, askAgainMs)}
 		}
 	}
+	// Why and PauseMs explain the choice in case no key is found below.
 	c.Why, c.PauseMs = boardpb.FieldLeftToOthers, askAgainMs
 	c.Key = claim.firstExcept(x, func(key string) bool {
 		return crew.leavesToWorker(worker, x.Lease(key), claim.isLast(x, key)).Why != ""
@@ -94,8 +100,12 @@ func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	if (sameBatch || badItem) && !isSuspect(s) {
 		return
 	}
+	// Keys has the last backOffAfter different items that have failed, the newest at the end.
 	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
 	s.Keys = s.Keys[max(0, len(s.Keys)-backOffAfter):]
-	s.Failures, s.Loop, s.Rev, s.TMs = s.Failures+1, loop.Id, x.Rev(), x.T()
+	s.Failures++
+	s.Loop = loop.Id
+	s.Rev = x.Rev()
+	s.TMs = x.T()
 	x.PutFailureStreak(s)
 }

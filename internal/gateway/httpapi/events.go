@@ -46,9 +46,11 @@ func (in *feedInput) start() (at eventCursor, field string, err error) {
 	case in.AfterRev != nil && in.FromRev != nil, in.Cursor != "" && cmp.Or(in.AfterRev, in.FromRev) != nil:
 		return at, "", badRequest("cursor", "send only one of them", "cursor, after_rev and from_rev exclude each other")
 	case in.AfterRev != nil:
-		at.number, field = min(*in.AfterRev, 1<<63), "after_rev" // the next revision must not wrap around
+		at.number = min(*in.AfterRev, 1<<63) // the next revision must not wrap around
+		field = "after_rev"
 	case in.FromRev != nil:
-		at.number, field = max(*in.FromRev, 1)-1, "from_rev"
+		at.number = max(*in.FromRev, 1) - 1 // a cursor names the revision before the first one to read
+		field = "from_rev"
 	case in.Cursor != "":
 		var ok bool
 		if at, ok = parseEventCursor(in.Cursor); !ok {
@@ -121,7 +123,9 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 	q.w.Header().Set("Vary", "Accept")
 	streams := acceptsEventStream(strings.Join(q.r.Header.Values("Accept"), ","))
 	if in.LastEventID != "" { // a browser's EventSource reconnects with its first URL, so the start in the URL is out of date
-		in.Cursor, in.AfterRev, in.FromRev, in.Snapshot = in.LastEventID, nil, nil, false
+		in.Cursor = in.LastEventID
+		in.AfterRev, in.FromRev = nil, nil
+		in.Snapshot = false
 	}
 	switch {
 	case in.Snapshot && (!streams || in.hasStart()):
@@ -129,7 +133,8 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 	case streams && (in.Limit > 0 || in.WaitMs != nil):
 		return nil, badRequest("Accept", "leave them out, or send Accept: application/json", "limit and wait_ms do not apply to a stream")
 	}
-	f, err := in.open(q, streams)
+	fromNow := streams // without a start, a stream begins at the present, and a page at the first event
+	f, err := in.open(q, fromNow)
 	if streams {
 		if err == nil {
 			err = streamEvents(f, in.Snapshot)
@@ -140,9 +145,10 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 		return nil, err
 	}
 	for {
-		answer, err := in.answerPage(f, 0)
-		// Try again only if the board has dropped the events at the cursor, and the caller named no start.
-		if !errors.Is(err, client.ErrCompacted) || in.hasStart() || resultOf(err).OldestRev <= f.cursor.nextRev() {
+		const noWait = 0
+		answer, err := in.answerPage(f, noWait)
+		skipsDroppedEvents := errors.Is(err, client.ErrCompacted) && !in.hasStart() && resultOf(err).OldestRev > f.cursor.nextRev()
+		if !skipsDroppedEvents {
 			return answer, err
 		}
 		f.cursor.number = resultOf(err).OldestRev - 1 // without a start, the caller gets the events that the board still has
@@ -150,7 +156,8 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 }
 
 func waitForChange(q *request, in *feedInput) (jsonform.Object, error) {
-	f, err := in.open(q, true)
+	const fromNow = true
+	f, err := in.open(q, fromNow)
 	if err != nil {
 		return nil, err
 	}

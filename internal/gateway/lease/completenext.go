@@ -20,16 +20,21 @@ type Completed struct {
 // feature level 1, it only completes, and Completed.Claim says why.
 func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle, op *boardpb.Complete) (Completed, error) {
 	op.Key, op.Generation = h.Key, h.Generation
+	// admitted means that the request has passed the rate limit already.
 	c := &claim{loops: ls, who: who, board: who.boardOf(h), loop: h.Loop, admitted: true, completion: op}
 	grants, claimed, err := c.run(ctx)
 	switch {
 	case err == nil:
 		return Completed{Result: c.completed, Claim: claimed, Grants: grants}, nil
-	case transient(err) || refusalOf(err) == nil: // the board gave no final answer, so return the error below
-	case c.completed != nil: // a retry, and the next lease has ended since the first try
+	// The board gave no final answer.
+	case transient(err) || refusalOf(err) == nil:
+		return Completed{}, err
+	// The completion is done, but the claim is refused: this call is a retry, and the next lease has ended since the first try.
+	case c.completed != nil:
 		return Completed{Result: c.completed, Claim: refusalOf(err)}, nil
-	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys),
-		errors.Is(err, client.ErrRequestIDReused): // an earlier try may have used this key for a plain completion, at feature level 1
+	// The board cannot take both in one command, so only complete. ErrRequestIDReused counts too, because an earlier try at feature
+	// level 1 may have used the idempotency key for a plain completion.
+	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys), errors.Is(err, client.ErrRequestIDReused):
 		why := refusalOf(err)
 		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites, Attachments: op.Attachments})
 		return Completed{Result: res, Claim: why}, err
@@ -50,6 +55,7 @@ func (c *claim) sendCompletion(ctx context.Context) (*boardpb.Result, error) {
 		return nil, &client.Error{Result: res}
 	}
 	claimed := res.Results[0]
-	c.completed, res.Results = res, nil
+	res.Results = nil // what remains is the answer to the completion
+	c.completed = res
 	return claimed, nil
 }

@@ -34,7 +34,8 @@ func (c *claim) keepRenewed(ctx context.Context, res *boardpb.Result) (all bool)
 		return all // locks have no such race, because the board counts how often a loop has taken each one
 	}
 	for _, one := range perKey(res) {
-		if h := c.handle(c.loop, one); one.Renewed && !c.loops.decideOnce(h, true) {
+		const keep = true
+		if h := c.handle(c.loop, one); one.Renewed && !c.loops.decideOnce(h, keep) {
 			c.giveBack(ctx, h)
 			all = false
 		}

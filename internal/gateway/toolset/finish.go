@@ -38,10 +38,11 @@ type finishInput struct {
 
 // check refuses arguments that the action would ignore, and a missing content that it needs.
 func (in finishInput) check() error {
-	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
-	needsContent := about || in.Action == "save" || in.contentIsRemark()
+	stores := in.Action == "complete" || in.Action == "save"
+	hasKeyOrCites := in.ResultsKey != "" || len(in.Cites) > 0
+	needsContent := hasKeyOrCites || in.Action == "save" || in.contentIsRemark()
 	switch {
-	case about && !stores:
+	case hasKeyOrCites && !stores:
 		return badInput("results_key and cites go only with the actions complete and save")
 	case in.Content == "" && needsContent:
 		return badInput("content is missing")
@@ -96,7 +97,9 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 				return outputsRefused(err), nil
 			}
 		}
-		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
+		res, err = a.Loops.Complete(ctx, a.Caller, h, op)
+		// An offer is a result that the board has stored, but that does not complete the item yet.
+		if err == nil && attempttext.Offered(res) {
 			return ok("%s%s", offeredText(h.Key), a.uncitedInResult(ctx, h.Key, in))
 		}
 		text = "completed " + h.Key
@@ -126,7 +129,9 @@ var ErrLeftToWorker = errors.New("the worker takes over")
 // outputsRefused tells the model that its files could not be attached. It quotes the cause, which
 // has the names of files.
 func outputsRefused(err error) *client.Observation {
-	outcome, cause, next := "bad_request", err.Error(), "Correct the files in $RAFTBOARD_OUT, and call bb_finish again; or call it with the action fail"
+	outcome := "bad_request"
+	cause := err.Error()
+	next := "Correct the files in $RAFTBOARD_OUT, and call bb_finish again; or call it with the action fail"
 	if refused, is := errors.AsType[*client.Error](err); is {
 		outcome, cause = modeltext.Outcome(refused.Result), refused.Result.Message
 		if outcome != "bad_request" && outcome != "too_large" {
@@ -144,14 +149,16 @@ func outputsRefused(err error) *client.Observation {
 func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64, reason string) (res *boardpb.Result, text string, err error) {
 	text = "released " + h.Key
 	if retryAfterMs > 0 {
-		if res, err = a.Loops.ReleaseWith(ctx, a.Caller, h, &boardpb.Release{RetryAfterMs: retryAfterMs, Reason: reason}); !errors.Is(err, client.ErrNotActive) {
+		res, err = a.Loops.ReleaseWith(ctx, a.Caller, h, &boardpb.Release{RetryAfterMs: retryAfterMs, Reason: reason})
+		if !errors.Is(err, client.ErrNotActive) {
 			return res, text + "; nobody can claim it for " + span(retryAfterMs), err
 		}
 		text += " without a delay, which this cluster supports only with the action fail"
 	}
 	// A release normally refunds the attempt, but not for an agent that a worker started. The worker starts the next agent
 	// at once, and would otherwise do so for ever.
-	res, err = a.Loops.Release(ctx, a.Caller, h, a.Item == nil)
+	refund := a.Item == nil
+	res, err = a.Loops.Release(ctx, a.Caller, h, refund)
 	return res, text, err
 }
 
@@ -160,7 +167,9 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	store := func(who lease.Caller, key string) (*boardpb.Result, error) {
 		op := &boardpb.Set{Key: key, Value: jsonString(in.Content), Overwrite: true, ForClaim: h.Ref(), Cites: in.Cites}
 		if key == h.Key {
-			op.ForClaim, op.Generation = nil, h.Generation
+			// A write to the item's own key names the lease by its generation instead.
+			op.ForClaim = nil
+			op.Generation = h.Generation
 		}
 		return accepted(a.Loops.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}}))
 	}
@@ -173,7 +182,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	res, err := store(a.Caller, key)
 	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // partialKey made too long a key, so use the item's own
 		who := a.Caller
-		who.Key = subkey.Next(who.Key)
+		who.Key = subkey.Next(who.Key) // a second write needs an idempotency key of its own
 		res, err = store(who, h.Key)
 	}
 	if err != nil {

@@ -32,8 +32,8 @@ type plants struct {
 	notes sync.Map
 
 	mu     sync.Mutex
-	points map[string]*point // of the environment, or of Set
-	filed  map[string]*point // of FAULT_FILE
+	points map[string]*point // the failpoints that the variable FAULT or a call of Set has planted
+	filed  map[string]*point // the failpoints in the file that FAULT_FILE names
 	file   watched
 	clock  clockFault
 }
@@ -55,12 +55,14 @@ func Set(s Setting) {
 		bugs[name] = true
 	}
 	for name, do := range s.Points {
-		points[name] = &point{rules: []rule{{at: 1, on: true, do: do}}}
+		points[name] = &point{rules: []rule{{at: 1, onward: true, do: do}}}
 	}
 	process.mu.Lock()
 	defer process.mu.Unlock()
 	process.bugs.Store(&bugs)
-	process.points, process.filed, process.file = points, nil, watched{path: s.FaultFile}
+	process.points = points
+	process.filed = nil
+	process.file = watched{path: s.FaultFile}
 	process.clock.set(s.ClockFile)
 }
 
@@ -78,7 +80,8 @@ func (p *plants) fromEnvironment() {
 		delete(bugs, "")
 		points, err := Parse(os.Getenv("FAULT"))
 		p.mu.Lock()
-		p.points, p.file.path = points, os.Getenv("FAULT_FILE")
+		p.points = points
+		p.file.path = os.Getenv("FAULT_FILE")
 		p.mu.Unlock()
 		p.clock.set(os.Getenv("FAULT_CLOCK"))
 		p.bugs.Store(&bugs)
@@ -152,17 +155,17 @@ type point struct {
 
 // rule says at which hits of a point something is done.
 type rule struct {
-	at    int
-	on    bool // at this hit and all after it
-	every bool // at each at-th hit
-	do    func(hit int) error
+	at     int  // the number of a hit; without onward and every, the rule applies to this hit alone
+	onward bool // at this hit and all after it
+	every  bool // at each at-th hit
+	do     func(hit int) error
 }
 
 func (r rule) matches(hit int) bool {
 	switch {
 	case r.every:
 		return hit%r.at == 0
-	case r.on:
+	case r.onward:
 		return hit >= r.at
 	}
 	return hit == r.at
@@ -199,13 +202,13 @@ func Parse(list string) (map[string]*point, error) {
 
 func parseWhen(text string) (r rule, err error) {
 	number, every := strings.CutPrefix(text, "%")
-	number, on := strings.CutSuffix(number, "+")
+	number, onward := strings.CutSuffix(number, "+")
 	n, err := strconv.Atoi(number)
-	bothForms := every && on
+	bothForms := every && onward
 	if err != nil || n < 1 || bothForms {
 		return r, fmt.Errorf("%q is no hit: 3, 3+ or %%3", text)
 	}
-	return rule{at: n, on: on, every: every}, nil
+	return rule{at: n, onward: onward, every: every}, nil
 }
 
 func parseDo(name, text string) (func(int) error, error) {
@@ -257,7 +260,7 @@ func Jumbled[T any](list []T) []T {
 	return out
 }
 
-// Note and Noted attach a value to an object of the product, for a bug that needs state of its own.
+// Note attaches a value to an object of the product, for a bug that needs state of its own. Noted returns that value.
 func Note(thing, value any) { process.notes.Store(thing, value) }
 
 func Noted(thing any) any {

@@ -15,7 +15,7 @@ import (
 const (
 	maxBytes  = 10 << 30
 	maxFiles  = 256 // each takes a descriptor
-	diskShare = 4   // the cache takes at most this fraction of the free space
+	diskShare = 4   // the cache takes at most 1/diskShare of the space that would be free without it
 )
 
 // Cache keeps downloaded files by their SHA-256, and drops the least recently used when it is full.
@@ -29,7 +29,7 @@ type entry struct {
 	sha256 string
 	size   uint64
 	users  int           // guarded by Cache.mu
-	turn   chan struct{} // guards file
+	turn   chan struct{} // a lock on file; it is a channel, so that a context can end the wait for it
 	file   *os.File      // nil until a download has succeeded
 }
 

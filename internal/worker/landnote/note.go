@@ -17,7 +17,7 @@ const (
 type Note struct {
 	Branch       string   `json:"branch"`
 	Stage        string   `json:"stage"`
-	Commit       string   `json:"commit,omitempty"` // that landed, or that Ref has
+	Commit       string   `json:"commit,omitempty"` // the commit that landed, or that Ref has
 	Files        []string `json:"files,omitempty"`  // the first few
 	FilesChanged uint32   `json:"files_changed,omitempty"`
 	Ref          string   `json:"ref,omitempty"`     // where the work is saved, or will be if it does not land
@@ -31,7 +31,7 @@ type Note struct {
 	Aside    bool   `json:"aside,omitempty"`
 
 	From *Work `json:"from,omitempty"` // what this attempt started from
-	Next *Work `json:"next,omitempty"` // what the next one starts from, if not from the same
+	Next *Work `json:"next,omitempty"` // what the next attempt starts from, if that is not From
 }
 
 // Work is saved work that a later attempt goes on with.
@@ -41,13 +41,13 @@ type Work struct {
 	// FinishedFor is set if the work only has to land. It is a hash of the task that the command was given.
 	FinishedFor string `json:"finished_for,omitempty"`
 	Postponed   int    `json:"postponed,omitempty"` // how often it has been put off
-	Attached    string `json:"attached,omitempty"`  // a hash of its attachments, which wait in the item's offer
+	Attached    string `json:"attached,omitempty"`  // a hash of its attachments, which wait in the item's offer (its provisional result)
 
-	Form      string   `json:"form,omitempty"`       // of finished work that is no plain commit
-	Ignored   []string `json:"ignored,omitempty"`    // of finished work, as in Note
-	Deaths    int      `json:"deaths,omitempty"`     // how many workers have died while they held it and ran no command
+	Form      string   `json:"form,omitempty"`       // set if the work is finished, but is no plain commit
+	Ignored   []string `json:"ignored,omitempty"`    // Note.Ignored of finished work
+	Deaths    int      `json:"deaths,omitempty"`     // how many workers have died while they held the work and ran no command
 	Unpushed  bool     `json:"unpushed,omitempty"`   // only its worker's clone has it
-	Refused   bool     `json:"refused,omitempty"`    // by a commit hook that also refuses a commit without it
+	Refused   bool     `json:"refused,omitempty"`    // a commit hook refused the work, but also refuses a commit without it
 	Unusable  int      `json:"unusable,omitempty"`   // how many attempts in a row could not use it
 	LostRaces int      `json:"lost_races,omitempty"` // conflicts with other items
 	TakesTurn bool     `json:"takes_turn,omitempty"` // the attempt first reserves the files of the work

@@ -8,9 +8,8 @@ import (
 // Resolve returns path relative to the top of the Git work tree that contains it, with slashes. A relative path counts from
 // dir, or from the working directory if dir is empty. Symbolic links to directories are followed, and the file need not exist.
 //
-// A file in a submodule is named from the tree around the submodule. So is a file in any other nested repository, if dir is in the
-// tree around that repository and not in the repository itself.
-// A linked work tree is a top of its own.
+// Repositories may be nested. For a file in a submodule, the top is that of the outer tree. For a file in any other nested
+// repository, the outer tree counts only if dir lies in it but outside the nested repository. A linked work tree is a top of its own.
 //
 // Outside a work tree the result is relative to dir if the path is below dir, and otherwise it is the path as given.
 // An empty path stays empty, so that an unset variable does not name a whole directory.
@@ -30,7 +29,7 @@ func resolve(dir, path string) (top, name string) {
 
 	top, found := topOf(full)
 	if found {
-		top = countFrom(top, base, full)
+		top = countFrom(top, base, full) // applies the rules for nested repositories
 	} else {
 		top = base
 	}

@@ -87,7 +87,8 @@ func (c *cachedTest) start() <-chan struct{} {
 	defer c.mu.Unlock()
 	if c.done == nil || concurrent.Closed(c.done) && time.Since(c.passed) >= goodFor {
 		done := make(chan struct{})
-		c.done, c.began = done, time.Now()
+		c.done = done
+		c.began = time.Now()
 		go func() { c.set(c.run()); close(done) }()
 	}
 	return c.done
@@ -96,7 +97,8 @@ func (c *cachedTest) start() <-chan struct{} {
 func (c *cachedTest) set(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.err, c.passed = err, time.Now()
+	c.err = err
+	c.passed = time.Now()
 	if err != nil {
 		c.passed = time.Time{}
 	}
@@ -236,8 +238,8 @@ func (s *Service) askAndCompare(ctx context.Context) error {
 }
 
 // compare returns nil if a majority of the voters has proved that it sees this store, and no node has shown that it uses another.
-// uptime is how long this node had been running before it asked the others. Only a proof that is younger counts, so with 0 no
-// further node counts as having proved it.
+// uptime is how long this node had been running before it asked the others. A node is added to s.sharers only if its proof is
+// younger than that. So an uptime of 0 adds no node.
 func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState) error {
 	for _, n := range nodes {
 		store := n.Attachments
@@ -253,9 +255,12 @@ func (s *Service) compare(ctx context.Context, uptime time.Duration, nodes []*wi
 		}
 		// The node reports its proof as "RUNID.UPTIME AGE". The store must hold that proof, or a later one of the same process.
 		text, ageText, _ := strings.Cut(store.Proof, " ")
-		if runID, _, _ := strings.Cut(text, "."); !strings.HasPrefix(string(found), runID) || string(found) < text {
+		runID, _, _ := strings.Cut(text, ".")
+		holdsProof := strings.HasPrefix(string(found), runID) && string(found) >= text
+		if !holdsProof {
 			s.sharers.Delete(n.Id)
-			s.RenewProof(0) // that node may have a copy of this store, with the last proof
+			// That node may use a copy of this store, which has this node's last proof. So replace that proof, whatever its age.
+			s.RenewProof(0)
 			return fmt.Errorf("%w: node %s does not find in %s what node %s wrote to %s", errNotShared, s.Member.Self.Name, s.Store.Location, n.Name, store.Location)
 		}
 		// A proof from before this node's start may have been copied with the store.
@@ -426,11 +431,12 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 	ctx, cancel := context.WithTimeout(ctx, 3*statusWait)
 	defer cancel()
 	var problem, detail string
-	if err := s.compare(ctx, 0, nodes); errors.Is(err, errNotShared) {
+	const uptime = 0 // this comparison only looks for differences, and accepts no new proof
+	if err := s.compare(ctx, uptime, nodes); errors.Is(err, errNotShared) {
 		s.shared.expire()
 		r := s.storeRefusal(err)
 		problem, detail = r.Field, r.Message+"; "+r.Hint
-	} else if err != nil && refusalIn(err) == nil {
+	} else if err != nil && refusalIn(err) == nil { // the store could not be read, so nothing new is known
 		return
 	}
 	for _, n := range nodes {

@@ -39,7 +39,8 @@ func (d *directory) checkRoot() error {
 }
 
 func (d *directory) put(_ context.Context, name string, size int64, data io.Reader) (err error) {
-	path, begun := d.path(name), false
+	path := d.path(name)
+	begun := false // the write has begun to read data, so it cannot be repeated
 	file := platform.WholeFile{Path: path, Fill: func(f *os.File) error {
 		begun = true
 		d.seen.Store(true)

@@ -56,13 +56,14 @@ func (o *sorter) excerpt(members []any) excerpt {
 // before it. If the search is cancelled meanwhile, the order means nothing.
 func (o *sorter) sort(rows []*candidate) {
 	slices.SortFunc(rows, func(a, b *candidate) int {
-		if !o.scan.spend(0) {
+		if !o.scan.spend(0) { // a comparison reads no bytes, but counts as work, so that a cancellation is noticed
 			return 0
 		}
 		return cmp.Or(cmp.Compare(a.order.distance, b.order.distance), bytes.Compare(a.order.bytes[:], b.order.bytes[:]), a.id-b.id)
 	})
 	for len(rows) > 0 && !o.scan.stopped {
-		first, tied := rows[0].order, 1
+		first := rows[0].order
+		tied := 1 // how many rows at the front have this excerpt
 		for ; tied < len(rows) && rows[tied].order == first; tied++ {
 			rows[tied].repeats = first.complete
 		}
@@ -76,7 +77,8 @@ func (o *sorter) sort(rows []*candidate) {
 // breakTie orders rows whose excerpts are equal. It reads their values again, and makes new excerpts with the key of one of these
 // rows as the pivot. The new excerpts begin behind the prefix that the keys share, however long it is.
 func (o *sorter) breakTie(rows []*candidate) {
-	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(o.board.EntryByRef(rows[len(rows)/2].ref).Value)))
+	middle := o.board.EntryByRef(rows[len(rows)/2].ref).Value
+	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(middle)))
 	for _, row := range rows {
 		value := o.board.EntryByRef(row.ref).Value
 		if !o.scan.spend(len(value)) {

@@ -14,9 +14,8 @@ import (
 
 // This file words the failure of a job's wait for other items: which result it lacks, why, and what to do about it.
 
-// presentJobWait returns the row of a wait. forJob says that the reader is the waiting job itself. The failure's text then advises
-// a plain retry, which is right if the job ends with this failure. Other readers get different advice once the job has gone on
-// without the result.
+// presentJobWait returns the row of a wait. forJob says that the reader is the waiting job itself. That job is always answered as
+// if it had not gone on without the result, because it may end with this failure, and a plain retry is then the right advice.
 func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.JobWaitRow {
 	row := &wirepb.JobWaitRow{Wait: proto.CloneOf(w)}
 	// The reader may see only some keys, and these fields could reveal others.
@@ -24,7 +23,8 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
 	if w.State == boardpb.JobWait_STATE_OVER {
-		row.Failure = failureOfWait(b, w, w.GoneOnAt > 0 && !forJob)
+		hasGoneOn := w.GoneOnAt > 0 && !forJob
+		row.Failure = failureOfWait(b, w, hasGoneOn)
 	} else if w.UntilTMs > 0 {
 		row.EndsInMs = max(1, w.UntilTMs-b.T())
 	}

@@ -45,9 +45,10 @@ func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *bo
 func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
 	steps := c.GetWorkBatch().Steps[:min(len(c.GetWorkBatch().Steps), len(r.Results))]
 	var told []*Exchange
-	var all []shown
+	var all []shown // what one step's result shows; the steps share this memory
 	for i, step := range steps {
-		if all = showingResult(r.Results[i], all[:0]); len(all) == 0 {
+		all = showingResult(r.Results[i], all[:0])
+		if len(all) == 0 {
 			continue
 		}
 		if s.Hooks.AfterRead != nil {
@@ -61,7 +62,11 @@ func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.
 	if len(told) == 0 {
 		return
 	}
-	if left := s.eachInTime(len(told), func(i int) bool { s.tellHook(ctx, told[i]); return true }); left > 0 {
+	left := s.eachInTime(len(told), func(i int) bool {
+		s.tellHook(ctx, told[i])
+		return true
+	})
+	if left > 0 {
 		s.logger.Error("a hook took too long to see all that a work batch read", "board", c.Board, "by", c.Actor.Principal, "steps", left)
 	}
 }

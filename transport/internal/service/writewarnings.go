@@ -20,7 +20,8 @@ func (s *Service) MayWarnOfWrite(c *boardpb.Command, r *boardpb.Result) bool {
 // that does not check for duplicates. mayCiteInvalidated means that it cites records, and the board has invalidated ones.
 // doubtsOfWrite looks at the board as this node has it, which on a follower may lack the write itself.
 func (s *Service) doubtsOfWrite(c *boardpb.Command, r *boardpb.Result) (ignoresUnique, mayCiteInvalidated bool) {
-	cites, unique := len(c.GetSet().GetCites())+len(c.GetAppend().GetCites()) > 0, c.GetAppend().GetUnique()
+	cites := len(c.GetSet().GetCites())+len(c.GetAppend().GetCites()) > 0
+	unique := c.GetAppend().GetUnique()
 	isStored := r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && r.GetDuplicateOf() == ""
 	if !isStored || !cites && !unique {
 		return false, false

@@ -110,9 +110,9 @@ def prepare(items: Iterable[Item]) -> Backlog:
     files = {item.key: found for item in items if item.attach and (found := find(item.attach))}
     dependents = Counter(need for row in rows for need in prerequisites(row))
     digest = hashlib.sha256()
-    starts: list[int] = []
+    starts: list[int] = []  # The index of each request's first row.
     value_bytes = {}
-    size = needs = 0
+    size = needs = 0  # The bytes and the prerequisites of the request that is being filled.
     for index, row in enumerate(rows):
         value = encode(row["value"])
         value_bytes[row["key"]] = len(value)
@@ -158,9 +158,11 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
         return iter(sorted(awaited, key=places.__getitem__))
 
     places = {key: place for place, key in enumerate(listed)}
-    placed: dict[str, None] = {}
+    placed: dict[str, None] = {}  # An ordered set: the keys and patterns in their final order.
     for root in listed:
-        path = {root: earlier(root)}  # A depth-first search. A chain may be too long for recursion.
+        # This is a depth-first search without recursion, for which a chain may be too long. `path` is its stack, and
+        # maps each name to its prerequisites that have yet to be visited.
+        path = {root: earlier(root)}
         while path:
             name = next(reversed(path))
             need = next(path[name], None)

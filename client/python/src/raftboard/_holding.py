@@ -52,8 +52,9 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    level6 = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
-    return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
+    # These members belong to feature level 6.
+    details = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
+    return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **details)
 
 
 def _causes_of(error: object) -> Iterator[BaseException]:
@@ -128,9 +129,9 @@ class Hold:
         self.gate = WaitGate(grant["key"])
         self.in_batch = False
         self.ended = ""  # How the holder ended the lease. This is a field of WorkSummary, such as "done".
-        self.ended_elsewhere = ""  # The same, if the holder did not use this object, but for example a model's tool.
+        self.ended_elsewhere = ""  # Like `ended`, if the holder ended it by other means, such as a model's tool.
         self.ending = False  # A request that may end the lease is on its way.
-        self.adopted = False  # Another process or client has claimed the lease.
+        self.adopted = False  # Another process or client made the claim, and handed the lease to this one.
         self.given_up = False  # The job was told that the lease is lost, but the lease has yet to be given back.
         self.worker_limit = False  # Even a release would park the item, because of its worker's max_attempts.
         self.reported = False  # A call has returned the loss to the caller, so leaving the block does not raise it.
@@ -256,8 +257,8 @@ class Hold:
 
         Below feature level 5, the board stores a reason only for a failure.
         """
-        has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
-        if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
+        is_no_failure = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
+        if is_no_failure and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
             self.attempt_log.remember_cause(cause)
 
     def close_log(self) -> None:
@@ -326,12 +327,13 @@ class Hold:
                 await self.refused(error)
             raise
         self.expires = max(self.expires, sent + (extend or self._lifetime(answer)))
-        # A renewal for less than the ttl must not put off the next regular one.
+        # Only a renewal for at least the ttl puts off the next regular one.
         if (extend or self.ttl) >= self.ttl:
             self.renewed = sent
         return answer
 
     def _lifetime(self, renewal: Object) -> float:
+        """Return for how long the lease lives after a renewal. A lock overrides this, and reads the answer."""
         return self.ttl
 
     async def notice(self, ending: Object) -> None:

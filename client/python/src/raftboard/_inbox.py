@@ -215,7 +215,8 @@ class InboxCalls(Client):
         With `peek`, the news stays fresh until you call `mark_read(news=news.rev)`.
         """
         _check_wait(wait)
-        query, job = _job(self._session, lease), _listener(self._session, lease)
+        query = _job(self._session, lease)
+        job = _listener(self._session, lease)
         if job:
             with _features.INBOXES.required():
                 query["after_rev"] = job.news_rev = await self._run(job.news_position())

@@ -42,17 +42,20 @@ class Try:
     async def answer(
         self, connection: Connection, exchange: Coro[Response], wait: float, on_arriving: Callable[[bytes], None]
     ) -> Response:
-        """While an answer is slow to arrive, `on_arriving` is called again and again with its start."""
+        """Await the answer. While it is slow to arrive, `on_arriving` is called repeatedly with its first bytes."""
         self._began = now()
         return await self._watched(exchange, lambda: self._until_stuck(connection, wait, on_arriving))
 
     async def _watched(self, work: Coro[T], watcher: Callable[[], Coro[None]]) -> T:
-        """Raise TimeoutError when the watcher returns. It starts late, so that a quick call costs no task."""
+        """Await `work`, but raise TimeoutError if the watcher returns first.
+
+        The watcher starts late, so that a quick call costs no task.
+        """
         watching: list[asyncio.Task[None] | asyncio.TimerHandle] = []
 
         async def watch() -> None:
             await watcher()
-            limit.reschedule(0)
+            limit.reschedule(0)  # This makes the timeout below expire at once.
 
         def start() -> None:
             watching.append(asyncio.create_task(watch()))
@@ -67,8 +70,11 @@ class Try:
 
     async def _until_unreachable(self) -> None:
         while (left := self._began + self._patience - now()) > 0 or self._crowded_out(self._began):
-            await asyncio.sleep(left if left > 0 else LOOK_EVERY)
-            self.excused += 0 if left > 0 else LOOK_EVERY
+            if left > 0:
+                await asyncio.sleep(left)
+            else:  # The patience is used up, but other transfers explain the delay.
+                await asyncio.sleep(LOOK_EVERY)
+                self.excused += LOOK_EVERY
 
     async def _until_stuck(self, connection: Connection, wait: float, on_arriving: Callable[[bytes], None]) -> None:
         """Return once the exchange has made no progress for too long.

@@ -12,7 +12,7 @@ from ._engine import now
 
 LEAST_BYTES = 512 << 10
 TRANSIT_TIME = 2.0  # The limit is LEAST_BYTES plus what the link has carried in about this many past seconds.
-FIRST_GUESS = 128 << 10
+FIRST_GUESS = 128 << 10  # The expected size of an answer whose kind has had none yet.
 
 
 class Window:
@@ -44,7 +44,7 @@ class Window:
         try:
             return await admitted
         except asyncio.CancelledError:
-            if not admitted.cancelled():
+            if not admitted.cancelled():  # The request was admitted just before it was cancelled.
                 self.leave(admitted.result())
             raise
 
@@ -55,8 +55,9 @@ class Window:
         # A slow transfer sent its first bytes long ago, so only the share `recent` of its bytes counts. If all counted,
         # transfers that end together would make room for as many new ones, however slow the link is.
         age = took / TRANSIT_TIME
-        recent = -math.expm1(-age) / age if age > 0 else 1
-        self._carried, self._carried_at = self._lately_carried() + (sent + received) * recent, now()
+        recent = -math.expm1(-age) / age if age > 0 else 1  # The mean of the decay over the time of the transfer.
+        self._carried = self._lately_carried() + (sent + received) * recent
+        self._carried_at = now()
 
     def leave(self, weight: int) -> None:
         self._used -= weight

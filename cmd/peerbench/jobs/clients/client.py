@@ -9,7 +9,7 @@ import raftboard
 
 STYLE, STEPS, SLOTS = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 
-left: set[str] = set()
+left: set[str] = set()  # The keys of this round whose jobs have yet to run.
 all_ran = threading.Event()
 
 
@@ -46,6 +46,7 @@ def work() -> None:
 def main() -> None:
     board = raftboard.Board()
     threading.Thread(target=work, daemon=True).start()
+    # In each round, the benchmark sends three lines: the items, the signal to start, and the pattern of the results.
     while line := sys.stdin.readline():
         items = [raftboard.Item(row["key"], row["value"]) for row in json.loads(line)]
         left.update(item.key for item in items)

@@ -21,7 +21,7 @@ type File struct {
 	// Done has the keys of the rows that Options.DoneIf left out. The items still name them as prerequisites.
 	Done keyset.Set
 
-	Skipped    []Skipped  // of a folder
+	Skipped    []Skipped  // what was left out of a folder
 	Repeated   int        // the rows that Options.SharedKeys left out
 	identities keyset.Set // with Options.SharedKeys, each row's key followed by the hash of its value
 
@@ -73,9 +73,10 @@ func (r *reader) store(item *boardpb.Item) (err error) {
 
 // rewrite replaces the record of each row with what change makes of it.
 func (r *reader) rewrite(change func(line int, item *boardpb.Item) error) error {
-	old := r.file
+	old := r.file // a copy, which keeps the old records
 	defer old.Close()
-	r.file.records, r.file.ends = r.newSpool(), make([]int64, 1, len(old.ends))
+	r.file.records = r.newSpool()
+	r.file.ends = make([]int64, 1, len(old.ends)) // only the leading 0
 	for n, line := range old.lines {
 		item, err := old.row(n)
 		if err == nil {

@@ -25,7 +25,7 @@ const KeyHint = "in --key, {@row} is the row's number, {@hash} a hash of the row
 // Template makes the key of a row.
 type Template struct {
 	placeholders []placeholder
-	tail         string
+	tail         string // the literal text behind the last placeholder
 }
 
 type placeholder struct {
@@ -48,7 +48,8 @@ func ParseTemplate(text string) (Template, error) {
 		if !closed || name == "" || strings.Contains(name, "{") {
 			return t, fmt.Errorf("a placeholder in %q is not of the form {NAME}", text)
 		}
-		t.placeholders, t.tail = append(t.placeholders, placeholder{before, name, hashed, slug}), rest
+		t.placeholders = append(t.placeholders, placeholder{before, name, hashed, slug})
+		t.tail = rest
 	}
 	if len(t.placeholders) == 0 {
 		return t, fmt.Errorf("%q has no placeholder, so all rows would get the same key", text)
@@ -101,13 +102,16 @@ func slugOf(text string) string {
 	if len(whole) <= most && state.CheckKey(whole) == "" {
 		return whole
 	}
+	// Drop the characters that no key may have. The "x" stands in front, because a dot is allowed in a key but is no key alone.
 	kept := strings.Map(func(c rune) rune {
 		if state.CheckKey("x"+string(c)) != "" {
 			return -1
 		}
 		return c
 	}, whole)
-	return strings.TrimLeft(kept[max(0, len(kept)-(most-hashDigits-1)):]+"-"+hash([]byte(text))[:hashDigits], ".-")
+	const room = most - hashDigits - 1 // what the hash and its hyphen leave for the text
+	end := kept[max(0, len(kept)-room):]
+	return strings.TrimLeft(end+"-"+hash([]byte(text))[:hashDigits], ".-")
 }
 
 // keyOf returns the key of the next row.

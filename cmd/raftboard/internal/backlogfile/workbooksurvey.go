@@ -114,27 +114,33 @@ func (s *sheetSurvey) visit(e element) error {
 		n, _ := strconv.Atoi(e.attribute(name))
 		return n
 	}
-	isHidden := func(size string) bool {
-		n, err := strconv.ParseFloat(e.attribute(size), 64)
+	// A row or a column is also hidden if its height or width is 0.
+	isHidden := func(sizeAttribute string) bool {
+		n, err := strconv.ParseFloat(e.attribute(sizeAttribute), 64)
 		return isTrue(e.attribute("hidden")) || err == nil && n == 0
 	}
 	switch e.Name.Local {
-	case "c":
+	case "c": // a cell, whose attribute "s" is the index of its style
 		return s.visitCell(e, elementAt(s.book.styles, number("s")))
 	case "row":
 		// The library excelize joins a row whose number is out of order to the row before it.
 		if line := number("r"); line != 0 && line <= s.line {
 			s.found[misplaced].add(line, 0)
 		} else {
-			s.line, s.lineBytes = max(line, s.line+1), 0
+			s.line = max(line, s.line+1) // a row without a number follows the last one
+			s.lineBytes = 0
 		}
 		s.column = -1
 		if isHidden("ht") {
 			s.hiddenRows[s.line] = true
 		}
 	case "col":
-		for i, last, hidden := max(number("min"), 1), min(number("max"), maxColumns), isHidden("width"); hidden && i <= last; i++ {
-			s.hiddenColumns[i-1] = true
+		first := max(number("min"), 1)
+		last := min(number("max"), maxColumns)
+		if isHidden("width") {
+			for i := first; i <= last; i++ {
+				s.hiddenColumns[i-1] = true
+			}
 		}
 	case "sheetCalcPr":
 		s.stale = s.stale || isTrue(e.attribute("fullCalcOnLoad"))
@@ -150,8 +156,9 @@ func (s *sheetSurvey) visit(e element) error {
 	case "conditionalFormatting":
 		first, _, _ := strings.Cut(e.attribute("sqref"), " ")
 		s.rule = areaOf(first)
-	case "cfRule":
-		if style := elementAt(s.book.styleSheet.Conditional, number("dxfId")); e.attribute("dxfId") != "" && (style.Format != nil || style.Font.differences() != 0) {
+	case "cfRule": // a rule of a conditional format, whose attribute "dxfId" is the index of its style
+		style := elementAt(s.book.styleSheet.Conditional, number("dxfId"))
+		if e.attribute("dxfId") != "" && (style.Format != nil || style.Font.differences() != 0) {
 			s.found[conditionalFormat].add(s.rule.top, s.rule.left)
 		}
 	}
@@ -181,9 +188,10 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 	if column, _, err := excelize.CellNameToCoordinates(e.attribute("r")); err == nil {
 		s.column = column - 1
 	}
-	kind, value := e.attribute("t"), elementAt(cell.Values, len(cell.Values)-1)
+	kind := e.attribute("t")
+	value := elementAt(cell.Values, len(cell.Values)-1)
 	text := textFacts{bytes: uint32(len(value))}
-	if kind == "s" && value != "" {
+	if kind == "s" && value != "" { // the value is the index of a text that the workbook's cells share
 		i, _ := strconv.Atoi(strings.TrimSpace(value))
 		if i < 0 || i >= len(s.book.texts) { // the library would read an empty cell
 			return fmt.Errorf("a cell in row %d refers to a text that the workbook does not have", s.line)
@@ -192,7 +200,8 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 	} else if cell.Inline != nil {
 		text = cell.Inline.facts()
 	}
-	s.bytes, s.lineBytes = s.bytes+int64(text.bytes), s.lineBytes+int64(text.bytes)
+	s.bytes += int64(text.bytes)
+	s.lineBytes += int64(text.bytes)
 	if s.lineBytes > s.book.elementBytes && s.longLine == 0 {
 		s.longLine = s.line
 	}
@@ -203,7 +212,8 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 	}
 	// A formula has a stored result if the cell has content. An empty text (type "str") counts too, but an empty number does not.
 	if cell.Formula != nil {
-		found |= s.visitFormula(*cell.Formula, text.bytes > 0 || kind == "str" && len(cell.Values) > 0)
+		hasResult := text.bytes > 0 || kind == "str" && len(cell.Values) > 0
+		found |= s.visitFormula(*cell.Formula, hasResult)
 	}
 	for d := range s.found {
 		if found&(1<<d) != 0 {

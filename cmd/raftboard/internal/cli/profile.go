@@ -55,11 +55,11 @@ func (rem *Remote) SignIn() error {
 	if g.login.token && p.Exposed() {
 		rem.console.Warn("warning: other users may be able to read your token; run: chmod 600 %s", hint.Quote(p.TokenFile()))
 	}
-	known := slices.ContainsFunc(g.Endpoints, func(addr string) bool { return slices.Contains(p.Endpoints, addr) })
+	usesProfileEndpoint := slices.ContainsFunc(g.Endpoints, func(addr string) bool { return slices.Contains(p.Endpoints, addr) })
 	hasOtherCredential := !g.login.token && g.HasCredential()
 	// The command may be going to another cluster than the profile's. TLS would not show that, because two clusters may share an
 	// authority.
-	if g.Profile != "" && !known && hasOtherCredential {
+	if g.Profile != "" && !usesProfileEndpoint && hasOtherCredential {
 		rem.console.WarnOfLoss("warning: this command uses neither the endpoints nor the token of the profile %s, and goes to %s",
 			p.Name, strings.Join(g.Endpoints, ", "))
 	}
@@ -69,7 +69,8 @@ func (rem *Remote) SignIn() error {
 	return nil
 }
 
-// refuseOtherCluster stops a command whose profile and variables mean different clusters, as they may under work, run and lock.
+// refuseOtherCluster stops a command whose profile and environment variables mean different clusters. That can happen in a
+// program that the commands work, run or lock have started.
 func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
 	if g.Profile == "" {
 		if err := p.CheckLoginVariable(); err != nil {
@@ -86,7 +87,8 @@ func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
 
 // useProfile fills in what flags and variables have left open.
 func (g *Globals) useProfile() error {
-	named, hasEndpoints := g.Profile != "", g.flags.Changed("endpoints")
+	named := g.Profile != "" // the user has named a profile
+	hasEndpoints := g.flags.Changed("endpoints")
 	fullyConfigured := hasEndpoints && g.TLS.CA != "" && g.HasCredential()
 	if !named && fullyConfigured {
 		return nil
@@ -100,7 +102,7 @@ func (g *Globals) useProfile() error {
 		}
 		return nil
 	}
-	if name == "" {
+	if name == "" { // no profile is selected, or the selection has failed
 		return err
 	}
 	p, err := store.Read(name)
@@ -121,7 +123,9 @@ func (g *Globals) useProfile() error {
 	if !trusted && !named {
 		return nil
 	}
-	g.login.profile, g.login.endpoints, g.login.token = &p, !hasEndpoints, trusted && !g.HasCredential()
+	g.login.profile = &p
+	g.login.endpoints = !hasEndpoints
+	g.login.token = trusted && !g.HasCredential()
 	g.TLS.CA = cmp.Or(g.TLS.CA, p.CAFile())
 	if g.login.endpoints {
 		g.Endpoints = p.Endpoints

@@ -37,7 +37,7 @@ func (m *mutation) lineWithText(text bool) string {
 	return other.line()
 }
 
-// hintFor guesses from the value that the command was given why it printed no usable one.
+// hintFor guesses why the command printed no usable value. old is the value that the command was given.
 func (m *mutation) hintFor(old []byte) string {
 	switch {
 	case m.text:
@@ -93,7 +93,10 @@ func (m *mutation) correctedLine() string {
 	if other.argv != nil {
 		return other.line()
 	}
-	other.argv, other.text, other.initial = []string{"awk", `{printf "%.16g", $1 + 1}`}, false, new("0")
+	// The example is a counter that starts from 0.
+	other.argv = []string{"awk", `{printf "%.16g", $1 + 1}`}
+	other.text = false
+	other.initial = new("0")
 	if runtime.GOOS == "windows" {
 		other.argv = []string{"powershell", "-NoProfile", "-Command", "1 + [Console]::In.ReadLine()"}
 	}
@@ -102,7 +105,7 @@ func (m *mutation) correctedLine() string {
 
 // misplacedCommand explains a call that lacks the key, the -- or the command.
 func (m *mutation) misplacedCommand(c *cobra.Command) error {
-	m.console.Command = c // after an unknown flag nobody has set it, and hints would lack the global flags
+	m.console.Command = c // this is still unset after an unknown flag, and hints need it for the global flags
 	m.key = "KEY"
 	args, dash := c.Flags().Args(), c.ArgsLenAtDash()
 	if len(args) > 0 && dash != 0 {

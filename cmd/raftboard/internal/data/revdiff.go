@@ -55,13 +55,15 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 			return cli.Refused(err)
 		}
 		for _, it := range answer.GetItems() {
-			items, view.Names = append(items, it), append(view.Names, it.GetKey())
+			items = append(items, it)
+			view.Names = append(view.Names, it.GetKey())
 			a.console.WarnOfMark(it.GetAfterMark())
-			after, from := it.GetAfter(), ""
+			after := it.GetAfter()
+			fromVersion := ""
 			if v := it.GetBefore().GetVersion(); v > 0 {
-				from = cli.Num(v)
+				fromVersion = cli.Num(v)
 			}
-			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), from, cli.Num(after.GetVersion()), cli.Num(after.GetRev()),
+			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), fromVersion, cli.Num(after.GetVersion()), cli.Num(after.GetRev()),
 				render.Time(after.GetWallMs()), after.GetAuthor(), shortValue(after.GetValue()))
 		}
 		q.ToRev, q.After = answer.GetToRev(), answer.GetNext()
@@ -74,6 +76,7 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 	if q.After != "" {
 		a.console.Warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
 	}
+	// These notes are deferred, so that they follow the table.
 	defer a.console.SayRev(q.ToRev)
 	defer a.mentionLeftOut(ctx, b, q.Pattern)
 	return a.console.Out.Print(view)

@@ -31,7 +31,8 @@ func textOf(value []byte) string {
 func withNewline(text string) string { return strings.TrimSuffix(text, "\n") + "\n" }
 
 func (a *app) printText(value []byte) error {
-	return a.console.Raw([]byte(strings.TrimSuffix(textOf(value), "\n")), true)
+	const addNewline = true
+	return a.console.Raw([]byte(strings.TrimSuffix(textOf(value), "\n")), addNewline)
 }
 
 // checkBesideText refuses the flags that ask for another output than --text does.
@@ -44,8 +45,8 @@ func (a *app) checkBesideText(text bool) error {
 	return nil
 }
 
-// noteCapturedTable suggests --text if the table of get goes to a pipe or file that the user did not ask a table for. In x=$(raftboard
-// get KEY), the script's author expects the bare value.
+// noteCapturedTable suggests --text if get prints a table into a pipe or a file, although the user did not ask for a table.
+// The author of x=$(raftboard get KEY) expects the bare value.
 func (a *app) noteCapturedTable(key string, f getFlags) {
 	flags := a.console.Command.Flags()
 	wantsTable := flags.Changed("output") || flags.Changed("no-headers") || f != getFlags{}

@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/worker/attachfile"
 )
 
-// HasOutputs tells whether a command has left anything in its directory of outputs, which it may have removed.
+// HasOutputs tells whether a command has left anything in its directory of outputs. If the command has removed the directory,
+// it has left nothing.
 func HasOutputs(dir string) (bool, error) {
 	info, err := os.Lstat(dir)
 	switch {

@@ -25,10 +25,11 @@ func shortenStackTraces(output string) (lines []string) {
 			continue
 		case inPythonTrace && strings.HasPrefix(line, "    "): // the frame's source, and the marks below it
 			continue
-		case inNodeTrace && isNodeFrame: // Node.js prints it first
+		case inNodeTrace && isNodeFrame: // Node.js prints the innermost frame first
 			continue
 		}
-		lines, inPythonTrace, inNodeTrace = append(lines, line), isPythonFrame, isNodeFrame
+		lines = append(lines, line)
+		inPythonTrace, inNodeTrace = isPythonFrame, isNodeFrame
 	}
 	return lines
 }

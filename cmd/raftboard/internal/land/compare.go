@@ -26,6 +26,9 @@ import (
 //
 // A rebase or a squash changes the hash of a commit, so commits are also recognized by the trailers that name their
 // item.
+//
+// The tip is the commit that the branch has to contain, as the board stores it. The head is the branch's newest commit. A pointer
+// is a small named value on the board.
 
 // baseline is the point from which the board and the branch have to agree. Items that were done before it are not
 // compared, because they may belong to an earlier branch of the same name.
@@ -140,13 +143,16 @@ func (b *Branch) findDropped(q *inquiry, history string, base baseline) (done []
 // correction has several. The branch needs them all, because the correction builds on the first.
 func (b *Branch) landingsOf(q *inquiry, row *wirepb.LeaseRow) (all []mention) {
 	for _, p := range row.Lease.Previous {
-		id, note := attemptID{row.Lease.Key, p.Generation}, landnote.Note{Branch: b.Name, Commit: row.Landing.Commit}
+		id := attemptID{row.Lease.Key, p.Generation}
+		note := landnote.Note{Branch: b.Name, Commit: row.Landing.Commit}
 		if p.EndedBy != boardpb.EndedBy_ENDED_BY_COMPLETED || q.err != nil {
 			continue
 		}
+		// The row has the landing of only one attempt. For any other, read that attempt's note.
 		if p.Generation != row.Landing.Generation {
 			item, err := b.readItem(q.ctx, id.Key)
-			note, q.err = id.noteIn(item.GetReview()), err
+			note = id.noteIn(item.GetReview())
+			q.err = err
 		}
 		if note.Branch == b.Name && landnote.IsCommit(note.Commit) {
 			all = append(all, mention{id, note.Commit, p.EndedWallMs})
@@ -164,13 +170,13 @@ func (b *Branch) compareItems(ctx context.Context, s *State, head string) error 
 	if hasTip {
 		onlyInTip, onlyInHead = b.mentions(q, s.Tip, head), b.mentions(q, head, s.Tip)
 	}
-	began := s.baseline.WallMs
+	oldBaselineMs := s.baseline.WallMs // 0 if there is no baseline
 	// If a commit of the branch has exactly the files of the tip, a squash has replaced the commits and nothing is lost.
 	squashed := len(onlyInTip) > 0 && !s.baseline.Dropped &&
 		strings.Contains(q.run("log", "--format=%T", s.Tip+".."+head, "--"), q.objectOf(s.Tip+"^{tree}"))
 	if squashed {
 		s.baseline = baseline{}
-	} else if s.tip.stored != nil {
+	} else if s.tip.stored != nil { // the board has a tip, even if this clone lacks its commit
 		rebased := attemptsOf(onlyInHead)
 		for _, m := range onlyInTip { // unlike findDropped, this also finds items that the board has purged
 			if !rebased[m.attemptID] {
@@ -182,18 +188,21 @@ func (b *Branch) compareItems(ctx context.Context, s *State, head string) error 
 		for _, m := range dropped {
 			// Without a baseline, the item may be from an earlier branch of this name. It then counts only if the tip contains its
 			// commit, or if this clone has no tip to check against.
-			if began > 0 || !hasTip || q.contains(s.Tip, m.commit) {
+			if oldBaselineMs > 0 || !hasTip || q.contains(s.Tip, m.commit) {
 				s.OnlyOnBoard = append(s.OnlyOnBoard, m.Key)
+				s.baseline.Dropped = true
 				// The baseline stays before the dropped commit, so that later comparisons still find it.
-				s.baseline.Dropped, s.baseline.WallMs = true, min(cmp.Or(s.baseline.WallMs, m.wallMs), m.wallMs-1)
+				s.baseline.WallMs = min(cmp.Or(s.baseline.WallMs, m.wallMs), m.wallMs-1)
 			}
 		}
-		s.OnlyOnBoard = without(s.OnlyOnBoard, nil)
+		s.OnlyOnBoard = without(s.OnlyOnBoard, nil) // removes repeats
 	}
+	// The board may not know of the attempts that only the branch has, if they are no older than the baseline.
 	known := attemptsOf(onlyInTip)
-	unknown := slices.DeleteFunc(onlyInHead, func(m mention) bool { return known[m.attemptID] || m.wallMs < began })
+	unknown := slices.DeleteFunc(onlyInHead, func(m mention) bool { return known[m.attemptID] || m.wallMs < oldBaselineMs })
 	if s.tip.Incarnation != b.Board.Incarnation() {
-		unknown = append(b.landedElsewhere(q, head, s.Head != ""), unknown...)
+		onRemote := s.Head != ""
+		unknown = append(b.landedElsewhere(q, head, onRemote), unknown...)
 	}
 	return cmp.Or(q.err, b.findUnfinished(ctx, s, unknown))
 }
@@ -205,14 +214,19 @@ func (b *Branch) compareItems(ctx context.Context, s *State, head string) error 
 // An unrelated item may have had the same key earlier. So a commit counts only if it is newer than the item.
 func (b *Branch) landedElsewhere(q *inquiry, head string, onRemote bool) (found []mention) {
 	described, _, err := b.Board.Describe(q.ctx, client.ReadOptions{})
-	board, except := described.GetHead(), ""
-	// Each restore starts a new range of generations, so a lower generation is from before the last restore. A fork is
-	// not marked as one, but it begins without events, and so looks like a board whose events were trimmed.
-	firstGeneration, mayBeFork := board.GetRestores()<<40, onRemote && board.GetTrimmedChangeRev() > 0
 	q.err = cmp.Or(q.err, err)
-	if firstGeneration == 0 && !mayBeFork {
+	board := described.GetHead()
+	// Each restore starts a new range of generations, so a lower generation is from before the last restore.
+	firstGeneration := board.GetRestores() << 40
+	wasRestored := firstGeneration != 0
+	// A fork is not marked as one, but it begins without events, and so looks like a board whose events were trimmed.
+	mayBeFork := onRemote && board.GetTrimmedChangeRev() > 0
+	if !wasRestored && !mayBeFork {
 		return nil
-	} else if firstGeneration == 0 {
+	}
+	// After a restore, all commits of the branch are read. For a fork, only those are that the clone's HEAD lacks.
+	except := ""
+	if !wasRestored {
 		except = q.lookUp("merge-base", cmp.Or(q.commitOf("HEAD"), head), head)
 	}
 	for _, m := range b.mentions(q, head, except) {
@@ -249,10 +263,11 @@ func (b *Branch) findUnfinished(ctx context.Context, s *State, onBranch []mentio
 		l := item.GetLease()
 		wouldRun := l.GetPosted() && l.State != boardpb.LeaseState_LEASE_STATE_DONE && !l.Cancelled
 		if wouldRun && !sentBack {
-			s.OnlyOnBranch, s.commits[m.Key] = append(s.OnlyOnBranch, m.Key), m.commit
+			s.OnlyOnBranch = append(s.OnlyOnBranch, m.Key)
+			s.commits[m.Key] = m.commit
 		}
 	}
-	s.OnlyOnBranch = without(s.OnlyOnBranch, nil)
+	s.OnlyOnBranch = without(s.OnlyOnBranch, nil) // removes repeats
 	return nil
 }
 
@@ -273,7 +288,9 @@ var errPrerequisiteDropped = errors.New("builds on a done item that the branch h
 // checkPrerequisites returns an error if the item depends on a dropped item, directly or through other done items. The
 // item then waits until a person has the dropped one done again, or accepts its loss.
 func (a *attempt) checkPrerequisites(ctx context.Context, item *boardpb.Lease, v view) error {
-	a.landingStart, a.hasPrerequisites = v.tip.Start, len(item.Needs)+len(item.After) > 0
+	a.landingStart = v.tip.Start
+	a.hasPrerequisites = len(item.Needs)+len(item.After) > 0
+	// lacksNothing remembers the start of landing under which the branch was seen to have all done items.
 	if !a.hasPrerequisites || a.lacksNothing.Load() == v.tip.Start {
 		return nil
 	}

@@ -18,14 +18,14 @@ func (c *clone) target() string { return cmp.Or(c.remote, c.shared) }
 
 func (c *clone) remoteName() string { return cmp.Or(c.remote, "this repository") }
 
-// fetch takes options and refspecs, and writes no other refs than these name.
+// fetch runs git fetch with the options and refspecs in args. It writes only the refs that the refspecs name.
 func (c *clone) fetch(ctx context.Context, args ...string) error {
 	g := c.with("fetch.pruneTags=false")
 	g.silence = transferSilence
 	return g.do(ctx, append([]string{"fetch", "--progress", "--prune", "--no-tags", "--no-recurse-submodules", "--no-write-fetch-head", "--refmap=", c.target()}, args...)...)
 }
 
-// remoteRefs is localRefs for the remote.
+// remoteRefs lists the remote's refs that begin with a prefix, as localRefs does for the clone.
 func (c *clone) remoteRefs(ctx context.Context, prefix string) (map[string]string, error) {
 	g := c.git
 	g.silence = transferSilence
@@ -51,6 +51,7 @@ func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected m
 		return nil, err
 	}
 	rejected = map[string]string{}
+	// Git reports a rejected ref as "!", "FROM:TO" and the reason, with tabs between them. The reason is added to the error's text too.
 	for line := range strings.Lines(out) {
 		switch fields := strings.Split(strings.TrimSpace(line), "\t"); {
 		case len(fields) == 3 && fields[0] == "!":

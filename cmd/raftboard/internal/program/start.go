@@ -58,6 +58,7 @@ func (s Starter) Start(cmd *exec.Cmd, group *syscall.SysProcAttr) (_ *Running, e
 	}
 	s.console.useUTF8()
 	r := &Running{cmd: cmd}
+	// spare runs the function, and keeps the reaper away from the new process until Disown is called.
 	r.Disown, err = s.reaper.spare(func() (pid int, err error) {
 		if group == nil {
 			err = cmd.Start()

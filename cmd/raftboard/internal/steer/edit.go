@@ -99,7 +99,8 @@ func (a *app) mentionDone(_ context.Context, _ *client.Board, s selection, total
 	}
 }
 
-// changesOf turns the flags into changes. It asks given, because a flag that is empty or 0 is a change, while an omitted flag is not.
+// changesOf turns the flags into changes. given tells whether a flag was given at all. A flag that is given as empty
+// or 0 is a change, while an omitted flag is not.
 func (a *app) changesOf(f editFlags, given func(flag string) bool) (changes client.Changes, err error) {
 	if !slices.ContainsFunc([]string{"priority", "delay", "needs", "after", "for", "value", "attach", "detach"}, given) {
 		return changes, exitcode.Usagef("give --priority, --delay, --needs, --after, --for, --value, --attach or --detach", "edit needs something to change")

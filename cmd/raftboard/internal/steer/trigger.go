@@ -32,7 +32,8 @@ raftboard work 'claims/verify/*' --until-empty -- cat`},
 }
 
 func (a *app) addTriggerCommand() *cobra.Command {
-	op, event := &boardpb.TriggerAdd{}, ""
+	op := &boardpb.TriggerAdd{}
+	var event string
 	var schedule scheduleFlags
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger or a schedule",
@@ -54,7 +55,9 @@ raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/
 raftboard trigger add poll --every 10m --post claims/poll/`,
 		Args: oneTriggerName,
 		Run: func(ctx context.Context, args []string) error {
-			op.Name, op.On, op.Event = args[0], cli.AsPattern(op.On), jsonform.TriggerEvent(event)
+			op.Name = args[0]
+			op.On = cli.AsPattern(op.On)
+			op.Event = jsonform.TriggerEvent(event)
 			if op.MaxDepth == 0 {
 				return exitcode.Usagef(fmt.Sprintf("give 1 to %d", boardpb.MaxTriggerDepth), "--max-depth 0 would park every item")
 			}
@@ -108,17 +111,17 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if err != nil {
 		return err
 	}
-	// now is the trigger as it is stored. If its rev is older than this command's, it existed before.
-	now := triggertext.Named(rows, op.Name).GetTrigger()
+	stored := triggertext.Named(rows, op.Name).GetTrigger()
+	existedBefore := stored != nil && stored.Rev < r.GetRev()
 	text := "added the trigger " + op.Name
 	if r.GetTally().GetChanged() == 0 {
 		text = "the trigger " + op.Name + " exists already"
-	} else if op.StalledForMs > 0 && now != nil && now.Rev < r.GetRev() {
+	} else if op.StalledForMs > 0 && existedBefore {
 		text = fmt.Sprintf("the trigger %s now fires after %v", op.Name, time.Duration(op.StalledForMs)*time.Millisecond)
-	} else if op.MaxDepth > 0 && now != nil && now.Rev < r.GetRev() {
+	} else if op.MaxDepth > 0 && existedBefore {
 		text = fmt.Sprintf("the trigger %s now has the maximum depth %d", op.Name, op.MaxDepth)
 	}
-	if op.Existing && now.GetCatchingUp() {
+	if op.Existing && stored.GetCatchingUp() {
 		defer a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
 	}
 	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(rows, op.Name))
@@ -175,9 +178,11 @@ func (a *app) listTriggersCommand() *cobra.Command {
 				Table: &render.Table{Columns: render.Cols("NAME", "EVENT", "ON", "ITEMS", "POSTED", "+MAX DEPTH", "+BY", "+ADDED", "NOTE"), Empty: "the board has no triggers"}}
 			for _, row := range got.GetTriggers() {
 				t := row.GetTrigger()
-				view.Lines, view.Names = append(view.Lines, render.From(jsonform.Trigger(row))), append(view.Names, t.GetName())
+				view.Lines = append(view.Lines, render.From(jsonform.Trigger(row)))
+				view.Names = append(view.Names, t.GetName())
 				view.Table.Row(t.GetName(), t.GetEvent().Word(), firesOn(t), t.GetPost()+"*", fmt.Sprint(t.GetPosted()), fmt.Sprint(t.GetMaxDepth()),
 					t.GetAuthor(), render.Time(t.GetWallMs()), triggerNote(row))
+				// The notes and warnings are deferred, so that they follow the table.
 				if s := t.GetStall(); s.GetCause() != "" {
 					defer a.console.Warn("note: %s", s.Reason)
 				}

@@ -50,9 +50,10 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 		return "", false
 	}
 	laterFlags, command := splitOwnFlags(c, typed[start:])
+	// own has the words that belong before the --: the program's name, the verb, the pattern and the worker's flags.
 	own := slices.Concat([]string{c.Root().Name()}, typed[:start], laterFlags)
-	patternAt := afterPattern // own has one word more in front than typed
-	// Turn a bare name into the pattern of its queue. If that word occurs twice, leave it alone, because either occurrence
+	patternAt := afterPattern // the pattern is at afterPattern-1 in typed, and own begins with one more word
+	// Turn a bare name into the pattern of its queue, but only if that word occurs once. If it occurs twice, either occurrence
 	// may be the value of a flag.
 	if !slices.Contains(own[patternAt+1:], args[0]) {
 		own[patternAt] = meantPattern(args[0])
@@ -98,10 +99,13 @@ func joinCorrected(c *cobra.Command, own, argv []string) []string {
 	if command.Placeholder == "--" {
 		command.Placeholder = itemarg.Usual
 	}
-	if m := cmp.Or(command.Refusal(""), command.Doubt()); m != nil && !m.Stdin && !m.IsExample {
-		argv = m.Fix.Argv
-		if m.Fix.Placeholder != command.Placeholder {
-			own = append(own, "-I", m.Fix.Placeholder)
+	const unknownPath = ""
+	mistake := cmp.Or(command.Refusal(unknownPath), command.Doubt())
+	// Use the fix only if it still passes the input as an argument, and still has the user's own code.
+	if mistake != nil && !mistake.Stdin && !mistake.IsExample {
+		argv = mistake.Fix.Argv
+		if mistake.Fix.Placeholder != command.Placeholder {
+			own = append(own, "-I", mistake.Fix.Placeholder)
 		}
 	}
 	return slices.Concat(own, []string{"--"}, argv)
@@ -113,7 +117,8 @@ func splitOwnFlags(c *cobra.Command, words []string) (own, command []string) {
 	for i := 0; i < len(words); i++ {
 		name, _, hasValue := strings.Cut(words[i], "=")
 		if strings.HasPrefix(name, "-j") && strings.Trim(name[2:], "0123456789") == "" {
-			name, hasValue = "--jobs", words[i] != "-j"
+			name = "--jobs"
+			hasValue = words[i] != "-j" // as in -j4 and -j=4
 		}
 		name, isLong := strings.CutPrefix(name, "--")
 		flag := c.Flag(name)
