@@ -187,6 +187,8 @@ func (rem *Remote) unreachable(endpoints []string, causes []error) error {
 		hint = profile.MovedHint
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
+	case rem.g.TLS.CA != "" || rem.g.HasCredential(): // raftboard dev has no TLS, so it could not serve this command
+		hint = "start that node again (raftboard serve), or name another with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	}
 	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
 	if errors.Is(errors.Join(causes...), os.ErrPermission) || os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") != "" {
