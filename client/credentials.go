@@ -53,7 +53,7 @@ func (c *Client) Credentials(ctx context.Context) (all []*boardpb.Credential, tM
 	}
 	if !slices.Contains(you.GetRoles(), boardpb.Role_ROLE_OPERATOR) && !slices.Contains(you.GetRoles(), boardpb.Role_ROLE_BACKUP) {
 		return nil, 0, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator",
-			Message: "credentials are shown to operators, and " + you.GetPrincipal() + " is none", Hint: "ask someone who has the role"}}
+			Message: "listing credentials takes the role backup or operator, and " + you.GetPrincipal() + " has neither", Hint: "ask someone who has one of them"}}
 	}
 	answer, err := c.Boards(ctx)
 	if err != nil {

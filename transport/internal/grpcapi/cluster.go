@@ -68,6 +68,10 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 	if refused == nil && !allowed {
 		refused = refusal.New(boardpb.Code_CODE_FORBIDDEN, fmt.Sprintf("%s is not an operator", actor.Principal),
 			"use a credential with the operator role")
+		if onlyReads {
+			refused = refusal.New(boardpb.Code_CODE_FORBIDDEN,
+				fmt.Sprintf("%s has neither the role backup nor the role operator", actor.Principal), "use a credential with one of these roles")
+		}
 	}
 	if n := f.Member.Node.Load(); refused == nil && n != nil {
 		refused = board.Admit(n.View().Cluster(), actor, board.Reach{Whole: true})
