@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -162,9 +163,18 @@ func parseBudget(name, value string) (*uint64, error) {
 	if err != nil {
 		return nil, exitcode.Usagef(name+"=4GiB, or "+name+"=auto", "%s: %v", name, err)
 	}
-	if bytes > 0 && bytes < 1<<10 {
-		return nil, &exitcode.Refused{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: name,
-			Message: fmt.Sprintf("%s is only %d bytes", name, bytes), Hint: fmt.Sprintf("give the size with its unit, as in %s=%dGiB", name, bytes)}}
+	refusal := &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: name,
+		Hint: fmt.Sprintf("give %s to %s, or %s=auto", render.Bytes(state.MinMemoryBudget), render.Bytes(state.MaxMemoryBudget), name)}
+	switch {
+	case bytes > state.MaxMemoryBudget:
+		refusal.Message = fmt.Sprintf("%s=%s is too large", name, value)
+	case bytes == 0 || bytes >= state.MinMemoryBudget:
+		return &bytes, nil
+	case bytes < 1<<10:
+		refusal.Message = fmt.Sprintf("%s is only %d bytes", name, bytes)
+		refusal.Hint = fmt.Sprintf("give the size with its unit, as in %s=%dGiB", name, bytes)
+	default:
+		refusal.Message = fmt.Sprintf("%s=%s is too small", name, value)
 	}
-	return &bytes, nil
+	return nil, &exitcode.Refused{Result: refusal}
 }
