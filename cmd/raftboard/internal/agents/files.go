@@ -117,7 +117,7 @@ func (a *app) filesCreateCommand() *cobra.Command {
 		Example: `raftboard files create /shared_memory/plan.md "1. measure"`,
 		Args:    cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
+			text, err := cli.ReadText(args[1:], file, a.console.In.StoredText)
 			if err != nil {
 				return err
 			}
@@ -135,13 +135,13 @@ func (a *app) filesStrReplaceCommand() *cobra.Command {
 raftboard files str-replace /shared_memory/todo.md open done`,
 		Args: cobra.RangeArgs(1, 3),
 		Run: func(ctx context.Context, args []string) error {
-			old, err := cli.ReadText(args[1:min(2, len(args))], oldFile, a.console.In.Bytes)
+			old, err := cli.ReadText(args[1:min(2, len(args))], oldFile, a.console.In.StoredText)
 			if err != nil {
 				return err
 			}
 			now := ""
 			if rest := args[min(2, len(args)):]; len(rest) > 0 || newFile != "" {
-				if now, err = cli.ReadText(rest, newFile, a.console.In.Bytes); err != nil {
+				if now, err = cli.ReadText(rest, newFile, a.console.In.StoredText); err != nil {
 					return err
 				}
 			}
@@ -165,7 +165,7 @@ raftboard files insert /shared_memory/steps.md 0 "Steps" --loop $LOOP`,
 			if err != nil {
 				return err
 			}
-			text, err := cli.ReadText(args[2:], file, a.console.In.Bytes)
+			text, err := cli.ReadText(args[2:], file, a.console.In.StoredText)
 			if err != nil {
 				return err
 			}
@@ -182,7 +182,7 @@ func (a *app) filesAppendCommand() *cobra.Command {
 		Example: `date | raftboard files append /shared_memory/log.txt -`,
 		Args:    cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
+			text, err := cli.ReadText(args[1:], file, a.console.In.StoredText)
 			if err != nil {
 				return err
 			}

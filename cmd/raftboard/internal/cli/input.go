@@ -73,9 +73,13 @@ func (v *ValueFlags) Load(args []string, read func(name string) ([]byte, error))
 	return raw, false, err
 }
 
-// Read gets the value of a write. Without --text its bytes stay as they are.
+// Read gets the value of a write. Without --text, JSON in plain UTF-8 stays as it is, byte for byte.
 func (v *ValueFlags) Read(in *userfile.Reader, args []string) ([]byte, error) {
-	raw, literal, err := v.Load(args, in.Bytes)
+	read := in.StoredJSON
+	if v.Text {
+		read = in.StoredText
+	}
+	raw, literal, err := v.Load(args, read)
 	switch {
 	case err != nil:
 		return nil, err

@@ -25,8 +25,7 @@ func Mistake(text string, at int) (what, fix string, line int) {
 	}
 	switch {
 	case MarkedEncoding(text) != nil:
-		what, fix = "a byte order mark", "a value is stored byte for byte, so save it as UTF-8 without a byte order mark (BOM)"
-		fix += hint.Local.Choose("", "; PowerShell 5.1 does that with [IO.File]::WriteAllText(PATH, TEXT), and not with > or Out-File")
+		what, fix = "a byte order mark", "remove it; if the value comes from a file, name that file instead of passing its text"
 	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
 		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
 	// The text is prose and not broken JSON, so it has no slip to name.

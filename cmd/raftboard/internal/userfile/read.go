@@ -2,6 +2,7 @@ package userfile
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -103,11 +104,41 @@ func (r *Reader) Interrupted() bool { return r != nil && r.ctx.Err() != nil && r
 
 // Bytes reads an input of up to MaxBytes, byte for byte.
 func (r *Reader) Bytes(name string) ([]byte, error) {
-	data, err := r.read(name, func(in io.Reader) io.Reader { return in })
-	if r.warnOfPipe != nil && name == Standard && MarkedEncoding(string(data)) != nil {
+	return r.read(name, func(in io.Reader) io.Reader { return in })
+}
+
+// StoredJSON is Bytes for a JSON value that the board will store. It converts the input as Decoded does, but refuses damaged
+// UTF-16 or UTF-32, in which Decoded would replace characters.
+func (r *Reader) StoredJSON(name string) ([]byte, error) {
+	data, _, err := r.decodeExactly(name)
+	return data, err
+}
+
+// StoredText is StoredJSON for a text. A text in UTF-8 is stored byte for byte, so it keeps its byte order mark.
+func (r *Reader) StoredText(name string) ([]byte, error) {
+	data, original, err := r.decodeExactly(name)
+	if err != nil || !bytes.HasPrefix(original, []byte(byteOrderMark)) {
+		return data, err
+	}
+	if r.warnOfPipe != nil && name == Standard {
 		r.warnOfPipe(addedMarkWarning)
 	}
-	return data, err
+	return original, nil
+}
+
+// decodeExactly returns an input both decoded and as it was. It refuses one whose conversion would lose anything.
+func (r *Reader) decodeExactly(name string) (decoded, original []byte, err error) {
+	var seen bytes.Buffer
+	decoded, err = r.read(name, func(in io.Reader) io.Reader { return Decoded(io.TeeReader(in, &seen)) })
+	enc := MarkedEncoding(seen.String())
+	if err != nil || enc == nil || enc == unicode.UTF8 {
+		return decoded, seen.Bytes(), err
+	}
+	if again, err := enc.NewEncoder().Bytes(decoded); err != nil || !bytes.Equal(again, seen.Bytes()) {
+		return nil, nil, refuse(boardpb.Code_CODE_BAD_ENCODING, "save it again as UTF-8; post, set, append and complete take a binary file with --attach",
+			"%s begins like UTF-16 or UTF-32, but is damaged or is not text", Label(name))
+	}
+	return decoded, seen.Bytes(), nil
 }
 
 // Text is Bytes for a document that the command interprets. See Decoded.
@@ -150,10 +181,14 @@ func MarkedEncoding(text string) encoding.Encoding {
 	switch {
 	case strings.HasPrefix(text, byteOrderMark):
 		return unicode.UTF8
-	case strings.HasPrefix(text, "\xff\xfe\x00\x00"), strings.HasPrefix(text, "\x00\x00\xfe\xff"):
+	case strings.HasPrefix(text, "\xff\xfe\x00\x00"):
 		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
-	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"):
+	case strings.HasPrefix(text, "\x00\x00\xfe\xff"):
+		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
+	case strings.HasPrefix(text, "\xff\xfe"):
 		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
+	case strings.HasPrefix(text, "\xfe\xff"):
+		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	}
 	return nil
 }
@@ -170,7 +205,7 @@ func CheckText(what, text string) error {
 			if enc := MarkedEncoding(text); c == 0 || enc != nil && enc != unicode.UTF8 {
 				from = "utf-16"
 			}
-			converter := hint.Local.Choose("iconv -f "+from+" -t utf-8", "Notepad's Save As (the > of Windows PowerShell 5.1 writes UTF-16)")
+			converter := hint.Local.Choose("iconv -f "+from+" -t utf-8", "Notepad's Save As")
 			return refuse(boardpb.Code_CODE_BAD_ENCODING, "convert it to UTF-8 first, for example with "+converter+"; post, set, append and complete take a PDF or a picture with --attach",
 				"%s is not UTF-8, or has a NUL, at byte %d (line %d)", what, at, lineAt(text, at))
 		}
