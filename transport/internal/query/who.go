@@ -18,6 +18,7 @@ func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.W
 	agents, total := insight.Who(b, q.GetLimit(), time.Now().UnixMilli())
 	out := &wirepb.WhoAnswer{Total: total, RetryWaits: retryWaits(b, "")}
 	processes, room := attemptreads.ProcessesOf(b, ""), runningPerAnswer
+	readers := readersOf(b)
 	for _, a := range agents {
 		var running []*wirepb.AttemptRow
 		for _, key := range a.Items[:min(len(a.Items), room)] {
@@ -26,10 +27,46 @@ func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.W
 			}
 		}
 		out.Rows = append(out.Rows, &wirepb.WhoRow{Name: a.Name, Status: a.Status(), Items: a.Items, Held: a.Held, Paths: a.Paths, Locks: a.Locks,
-			WaitsFor: a.WaitsFor, WaitsForPaths: a.WaitsForPaths, Question: a.Question, Unread: transcript.Unread(b, a.Name),
+			WaitsFor: a.WaitsFor, WaitsForPaths: a.WaitsForPaths, Question: a.Question, Unread: unread(b, a.Name, readers[a.Name]),
 			Sessions: a.Sessions, LastSeenWallMs: a.LastSeenWallMs, Processes: processRows(processes[a.Name]), Running: running})
 	}
 	return out
+}
+
+// A readerOfAll says how one name reads the messages that are sent to all.
+type readerOfAll struct {
+	isWorker bool   // its jobs get those messages, and nobody marks them as read under the name
+	loop     string // the oldest of its active loops (sessions), or "" if it has none
+}
+
+func readersOf(b *state.Board) map[string]readerOfAll {
+	readers := map[string]readerOfAll{}
+	b.LatestLoops(func(l *boardpb.Loop) {
+		r := readers[l.Principal]
+		r.isWorker = r.isWorker || l.Process.GetWorkerId() != ""
+		isOldest := r.loop == "" || l.OpenedWallMs < b.Loop(r.loop).GetOpenedWallMs()
+		if isOldest && l.State == boardpb.LoopState_LOOP_STATE_ACTIVE {
+			r.loop = l.Id
+		}
+		readers[l.Principal] = r
+	})
+	return readers
+}
+
+// unread counts the unread messages of a name, including those that others have sent to all. It leaves out the messages to all
+// that the name's sessions will never be shown, because they were sent long before those began.
+func unread(b *state.Board, name string, r readerOfAll) uint32 {
+	count := transcript.Unread(b, name)
+	if r.isWorker {
+		return count
+	}
+	transcript.InboxQuery{Name: name, Loop: r.loop}.Each(b, func(p *boardpb.Posted) bool {
+		if p.Message.ToAll && p.Message.Author.GetId() != name {
+			count++
+		}
+		return count < transcript.CountedMost
+	})
+	return min(count, transcript.CountedMost)
 }
 
 // retryWaits describes the failed items of a pattern that are waiting to be tried again. It is nil if there are none.

@@ -25,6 +25,7 @@ func (a *app) whoCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "who", Short: "List who is on the board, and what each one does",
 		Long: `A name is asking (it has an open question to a person), working (it holds an item or a lock),
 waiting (for an item or a lock), idle, or gone (it left or fell silent within the last hour).
+UNREAD includes the messages to all, except for a worker, whose jobs get them.
 
 A second table has the processes of workers and agents: where each runs, its first few items, and
 whether it backs off after a series of failures. --no-headers leaves that table out.
