@@ -14,10 +14,11 @@ import (
 // leastPatience is how long even the output of a short job waits for the store.
 const leastPatience = 10 * time.Second
 
-// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store is down, or the board
-// has no room, it tries again for as long as the attempt had run before. It tries for at least 10 s, unless other attempts have just
-// waited in vain. Under [Board.Work] it waits for as long as the cluster is down. Without UntilEmpty, it also waits until the
-// cluster has a store.
+// UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. If the upload fails, it tries again:
+//   - While the store is down or the board has no room, it tries for as long as the attempt had run before. It tries for at least
+//     10 s, unless other attempts have just waited in vain.
+//   - Under [Board.Work], it waits for as long as the cluster is down.
+//   - Under [Board.Work] without UntilEmpty, it also waits until the cluster has a store.
 //
 // Its error postpones the item, as that of [Lease.Download] does. The error is Permanent if the cluster cannot take such files,
 // because the job would then run again and again in vain. With [Lease.UploadResult], the finished work survives in both cases.
@@ -32,8 +33,9 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 		l.hasOutputs.Store(true)
 		ctx, stop := l.FinishContext(ctx)
 		defer stop()
-		patience, wait := time.Since(l.grantedAt), &outputWait{lease: l, cannotKeep: cannotKeep}
-		if !l.loop.b.outage.lasts() {
+		wait := &outputWait{lease: l, cannotKeep: cannotKeep}
+		patience := time.Since(l.grantedAt)
+		if !l.loop.b.outage.lasts() { // no other attempts have just waited in vain
 			patience = max(patience, leastPatience)
 		}
 		err = l.moveFiles(ctx, patience, wait.goesOn, opts, func(ctx context.Context, opts TransferOptions) error {
@@ -46,9 +48,9 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 		})
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
+		} else if l.expiredLocally() {
 			// The lease has run out by this client's clock, so ask the board whether it still holds. The caller must learn of a loss
 			// now, while it can keep the files. After a refused completion, they would be gone.
-		} else if l.expiredLocally() {
 			err = lossIn(l.renewAlone(ctx))
 		}
 	}
@@ -84,7 +86,8 @@ func (o *outputWait) goesOn(err error) (waits bool) {
 		waits = (!w.opts.UntilEmpty || errors.Is(err, ErrStoreUnavailable)) && o.cannotKeep()
 	}
 	if waits && !o.told {
-		o.told, err = true, fmt.Errorf("the job of %s has succeeded, and the worker waits until its files can be stored: %w", o.lease.Key(), err)
+		o.told = true
+		err = fmt.Errorf("the job of %s has succeeded, and the worker waits until its files can be stored: %w", o.lease.Key(), err)
 		o.lease.logCause(err)
 		w.report(err)
 	}

@@ -55,7 +55,7 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	if job == nil {
 		return err
 	}
-	home := p.b
+	home := p.b // the board of the job's item; p.b is the board that gets the post
 	if loop != nil {
 		home = loop.b
 	} else if job.Board != "" && job.Board != home.name {
@@ -80,8 +80,8 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	if p.child {
 		p.enclosingStep = job.Step(ctx)
 	}
-	// The post is recorded only for the job of a posted item. Any other key serves as a lock, whose next holder does not continue
-	// this holder's work.
+	// Record nothing if the leased key is not a posted item. Such a key serves as a lock, whose next holder does not continue this
+	// holder's work. Without job.Call, which numbers equal posts, there is no name for the record.
 	if job.Call == nil || !parent.GetPosted() {
 		return nil
 	}

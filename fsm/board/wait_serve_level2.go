@@ -8,7 +8,7 @@ import (
 )
 
 // serveFreeKeys is Serve below feature level 3: it answers the claims that wait for some keys. Unlike Serve, it goes on
-// to the next key as soon as one is held.
+// to the next key as soon as one is held. If it reaches the limit on grants, it returns the keys that it has not served.
 func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 	if len(keys) > 1 && x.AtLevel(state.Level2) {
 		changed := make([]state.ChangedLease, len(keys))
@@ -17,19 +17,20 @@ func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 		}
 		keys = byUrgency(changed)
 	}
-	var patterns []state.Pattern
-	// patternsOf is the value that grants had when patterns was computed. A grant ends a wait, so patterns is then computed
-	// again.
-	many, patternsOf := len(keys) > manyKeys, -1
+	var patterns []state.Pattern // those that claims wait for
+	patternsStale := true
+	many := len(keys) > manyKeys
 	grants := 0
 	for i, key := range keys {
 		if grants == state.GrantsPerCommit {
 			return keys[i:]
 		}
 		if many && !x.AwaitedByName(key) {
-			if patternsOf != grants {
-				patterns, patternsOf = awaitedPatterns(x), grants
+			if patternsStale {
+				patterns = awaitedPatterns(x)
+				patternsStale = false
 			}
+			// Skip a key that is not in the queue (its position is 0), or that no awaited pattern matches.
 			if x.Lease(key).GetQueuePos() == 0 || !slices.ContainsFunc(patterns, func(p state.Pattern) bool { return p.Match(key) }) {
 				continue
 			}
@@ -39,11 +40,13 @@ func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 			if l.GetState() == held {
 				return false
 			}
+			// A claim of a pattern's next item (w.Next) can take the key only if the key is in the queue and matches.
 			if w.Next != nil && (l.GetQueuePos() == 0 || !matches(w.Next.Pattern, key)) {
 				return true
 			}
 			if attempt(x, w, key) {
 				grants++
+				patternsStale = true // the grant has ended a wait
 			}
 			return true
 		})
@@ -57,10 +60,11 @@ const manyKeys = 16
 
 func awaitedPatterns(x *state.Txn) (patterns []state.Pattern) {
 	seen := map[string]bool{}
-	for _, w := range x.WaitsOf("") {
+	for _, w := range x.WaitsOf("") { // "" stands for all loops
 		if w.Next != nil && !seen[w.Next.Pattern] {
 			p, _ := state.ParsePattern(w.Next.Pattern)
-			patterns, seen[w.Next.Pattern] = append(patterns, p), true
+			patterns = append(patterns, p)
+			seen[w.Next.Pattern] = true
 		}
 	}
 	return patterns

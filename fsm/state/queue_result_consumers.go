@@ -11,6 +11,7 @@ import (
 // This file finds the items that may have used the result of another item, so that a retry of that item can redo them or mark
 // them as outdated.
 
+// doneAfter returns the After of an item that is done, and nil for any other item.
 func doneAfter(l *boardpb.Lease) []string {
 	if !isDone(l) {
 		return nil
@@ -42,6 +43,7 @@ type Waiters struct {
 
 // Next returns the key of the next item, or "" at the end.
 func (w *Waiters) Next() (key string) {
+	// The index holds sorted strings of the form HEAD NUL KEY. Look only at the first one after the key that was returned last.
 	w.index.pairs.Ascend(w.Head+"\x00"+w.behind+"\x00", func(pair string) bool {
 		if rest, found := strings.CutPrefix(pair, w.Head+"\x00"); found {
 			key, w.behind = rest, rest
@@ -51,8 +53,8 @@ func (w *Waiters) Next() (key string) {
 	return key
 }
 
-// Rewound returns a copy of the iterator at its start. All items that match one entry of After get equal copies for that entry,
-// so the copy can serve as a map key.
+// Rewound returns a copy of the iterator at its start. Two iterators over the same index and Head give equal copies, however far
+// each has got, so the copy can serve as a map key.
 func (w *Waiters) Rewound() Waiters {
 	return Waiters{Head: w.Head, IsAfter: w.IsAfter, Link: w.Link, index: w.index}
 }

@@ -124,8 +124,8 @@ func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
 	}
 }
 
-// listedNotes returns the notes that v should keep: those of the ended attempts that l still lists, and that of one more attempt.
-// The parameter running is the lease generation of that attempt, which may not have ended yet, or 0 for none.
+// listedNotes returns the notes that the review v should keep. Each note belongs to one attempt. The notes of the ended attempts that
+// the item l still lists are kept. So is the note of the running attempt, whose lease generation the caller passes, or 0 for none.
 func listedNotes(v *boardpb.ItemReview, l *boardpb.Lease, running uint64) []*boardpb.ReviewNote {
 	return slices.DeleteFunc(slices.Clone(v.Notes), func(n *boardpb.ReviewNote) bool {
 		return n.Generation != running && !listsAttempt(l, n.Generation)
@@ -166,8 +166,9 @@ func (x *Txn) PutPointer(v *boardpb.Pointer) {
 	}
 }
 
-// reviews copies the reviews into a fork. The board keeps no earlier versions of them. If an item has changed since the fork's
-// rev, its offer and the note of the attempt that was running at that rev may describe later events. The fork gets neither.
+// reviews copies the reviews into a fork. A fork may show an earlier rev, but the board keeps only the newest state of a review.
+// So if an item has changed since that rev, the fork gets only what belongs to the attempts that had ended by then. The offer and
+// the running attempt's note are left out, because they may describe later events.
 func (f *forking) reviews() {
 	reviewTable.walk(f.then, func(v *boardpb.ItemReview) bool {
 		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {
@@ -177,7 +178,10 @@ func (f *forking) reviews() {
 		if listsAttempt(f.b.lease(v.Key), v.Failed.GetGeneration()) {
 			past.Failed = v.Failed
 		}
-		return len(past.Notes) == 0 && past.Failed == nil || f.carry("item_review", past, 0)
+		if len(past.Notes) == 0 && past.Failed == nil {
+			return true // nothing is left to copy, so go on with the next review
+		}
+		return f.carry("item_review", past, 0)
 	})
 }
 

@@ -10,7 +10,9 @@ import boardpb "raftboard/fsm/pb"
 func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
 	const most = 2 * ExpiredPerStep
 	b := s.boards[board]
-	keys, items, stored := make([]string, 0, most), make([]*keyRecords, 0, most), make([]*packed, 0, 3*most)
+	keys := make([]string, 0, most)
+	items := make([]*keyRecords, 0, most)
+	stored := make([]*packed, 0, 3*most) // up to three records for each item
 	for _, step := range steps {
 		if key := step.GetComplete().GetKey(); key != "" {
 			keys = append(keys, key)
@@ -28,6 +30,7 @@ func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {
 			})
 		}
 	}
+	// Each of the loops below follows one more pointer: to the bytes of the keys, to their items, and to the items' records.
 	for _, key := range keys {
 		sum += key[0]
 	}

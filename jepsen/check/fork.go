@@ -44,15 +44,15 @@ func WithoutForks(h *history.History) *history.History {
 	return &rest
 }
 
-// Forks checks rule D2: where two histories met, a node stopped and named the cause. The order a must be made from
+// Forks checks rule D2: where two histories met, a node stopped and named the cause. The agreed order must be made from
 // the history that WithoutForks returns. The other rules check that no acknowledged write was lost.
-func Forks(h *history.History, a *Order) (found []Finding) {
+func Forks(h *history.History, agreed *Order) (found []Finding) {
 	for i := range h.Faults {
 		f := &h.Faults[i]
 		if f.Name != history.Fork || f.Error != "" {
 			continue
 		}
-		index := forkedAt(h, f, a)
+		index := forkedAt(h, f, agreed)
 		stopped := slices.ContainsFunc(h.Faults, func(g history.Fault) bool {
 			return g.Name == "ended" && duringFault(f, g.Start) && strings.Contains(g.Witness, lostWritesCause)
 		})
@@ -68,14 +68,15 @@ func Forks(h *history.History, a *Order) (found []Finding) {
 }
 
 // forkedAt returns the first log index at which the second history differs from the agreed order, or 0.
-func forkedAt(h *history.History, f *history.Fault, a *Order) uint64 {
+func forkedAt(h *history.History, f *history.Fault, agreed *Order) uint64 {
 	for i := range h.Applied {
 		r := &h.Applied[i]
 		if r.Position > 0 || !forked(f, r.Node, r.At) {
 			continue
 		}
 		// Find the first agreed command at or after r's index. The histories differ if it has another index or other content.
-		if at := a.behind(r.Index - 1); at < len(a.Records) && (a.Records[at].Index != r.Index || differs(&a.Records[at], r) != "") {
+		at := agreed.behind(r.Index - 1)
+		if at < len(agreed.Records) && (agreed.Records[at].Index != r.Index || differs(&agreed.Records[at], r) != "") {
 			return r.Index
 		}
 	}

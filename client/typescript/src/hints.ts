@@ -70,6 +70,7 @@ export function withValidKey(error: RaftboardError, method: string, path: string
   if (url !== undefined) {
     return withHint(error, `a key cannot hold a URL, so use node:crypto to write \`"${beforeUrl || "urls"}/" + ${HASH_OF_URL}\``);
   }
+  // Colons become slashes, and other forbidden characters become hyphens. An @ stays only before a final version number.
   const legal = key
     .replace(/[:/]+/g, "/")
     .replace(/^\//, "")
@@ -103,6 +104,7 @@ export function withDeclaration(error: RaftboardError, board: string, path: stri
   const correction = `the items of a queue lie below its name, so write \`${corrected}\``;
   if (namesQueue && namespaces?.some((space) => matcher(space.pattern).test(meant))) return withHint(error, correction);
 
+  // Prefer the pattern that the node suggests, unless the node made it for a queue's bare name.
   const pattern = (!namesQueue && suggested?.pattern) || (namespaces ? freePattern(meant, namespaces) : meant);
   const setting = pattern.includes("*") ? `'${pattern}:mode=${mode}'` : `${pattern}:mode=${mode}`;
   const flag = board === "default" ? "" : ` -b ${board}`;

@@ -35,9 +35,9 @@ func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog
 // used is how many attempts count against the item's limit.
 func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 
-// numberOf returns the number of an attempt, which it finds by counting back from the newest. It returns 0 for an attempt
-// that was refunded. It also does so for any other release and all attempts before it, because below feature level 6 the
-// record does not say whether a release counted.
+// numberOf returns the number of an attempt, which it finds by counting back from the newest. A refunded attempt has no number
+// and gets 0. The count stops at a release that is not marked as refunded, because below feature level 6 the record does not say
+// whether a release counted. That attempt and all older ones get 0 too.
 func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	n := used(l)
 	for _, p := range Listed(l) {
@@ -56,22 +56,25 @@ func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	return 0
 }
 
-// Outdates tells whether the item in the parameter user began with a result of l that is no longer current. That item is done or held.
-// It has l as a prerequisite, or, if isAfter is set, was posted with --after to wait for l's end. goesBack says that a retry is about to
-// discard the present result of l.
-func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
-	// If l was done before user began, and its result stays, user has the current result.
-	if l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack && !leaseinfo.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
+// Outdates tells whether the dependent item, which is done or held, began with a result of the source item that is no longer current.
+// The dependent has the source as a prerequisite, or, if isAfter is set, was posted with --after to wait for the source's end.
+// goesBack says that a retry is about to discard the source's present result.
+func Outdates(source, dependent *boardpb.Lease, goesBack, isAfter bool) bool {
+	// If the source was done before the dependent began, and its result stays, the dependent has the current result.
+	resultStays := source.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack
+	if resultStays && !leaseinfo.SinceGrant(dependent, source.EndedWallMs, source.EndedTMs) {
 		return false
 	}
 	if !isAfter {
-		return state.IsPrerequisite(l, user)
+		return state.IsPrerequisite(source, dependent)
 	}
-	// user may have begun without any result of l: before l was posted, or while l was parked.
-	for _, p := range l.Previous {
-		if !leaseinfo.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
+	// With --after, the dependent may have begun without any result: before the source was posted, or while it was parked. So find
+	// the source's last attempt that ended before the dependent began. The dependent got a result only if that attempt completed.
+	for _, p := range source.Previous {
+		if !leaseinfo.SinceGrant(dependent, p.EndedWallMs, p.EndedTMs) {
 			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 		}
 	}
-	return len(l.Previous) == state.MaxPrevious // the attempt that it saw is no longer listed
+	// No such attempt is listed. If the list is full, the attempt may have dropped out of it, so assume that there was a result.
+	return len(source.Previous) == state.MaxPrevious
 }

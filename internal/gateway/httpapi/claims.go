@@ -74,6 +74,7 @@ func claim(q *request, in *struct {
 	case len(in.Keys) == 0:
 		return q.grantJSON(grants[0]), nil
 	}
+	// Several keys were claimed. Replace the plain results by the full grants.
 	o := slices.DeleteFunc(jsonform.Result(res), func(f jsonform.Field) bool { return f.Name == "results" })
 	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, q.grantJSON))...), nil
 }
@@ -157,9 +158,10 @@ func listClaims(q *request, in *struct {
 }
 
 // claimJSON adds the handle to the caller's own leases, so that a caller that has lost a handle can go on. The locks of phases
-// and paths, whose keys have a colon, have none.
+// and paths, whose keys have a colon, have no handle.
 func (q *request) claimJSON(row *wirepb.LeaseRow) jsonform.Object {
-	o, l, me := jsonform.Lease(row), row.Lease, q.caller.Actor
+	o := jsonform.Lease(row)
+	l, me := row.Lease, q.caller.Actor
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == cmp.Or(me.GetActingFor(), me.GetPrincipal()) && !strings.Contains(l.Key, ":") {
 		o.Add("lease", lease.HandleOf(q.board, l).String())
 	}
@@ -246,7 +248,8 @@ func (in failure) op() (*boardpb.Fail, error) {
 	if !known {
 		return nil, badRequest("kind", "use crash, check or time_limit, or leave it out", "%q is no kind of failure", in.Kind)
 	}
-	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 0)
+	const leastDelayMs = 0 // a failure takes a header that asks for no delay at its word
+	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, leastDelayMs)
 	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind, KeepsOutput: in.KeepsOutput, FailedWait: in.FailedWait}, err
 }
 
@@ -255,11 +258,12 @@ func (in release) op() (*boardpb.Release, error) {
 	if !known {
 		return nil, badRequest("disk_limit", "use names, case or unicode, or leave it out", "%q is no limit of a disk", in.DiskLimit)
 	}
-	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
+	const leastDelayMs, leastPauseMs = 1, 1000 // these stand in for a header that asks for no delay
+	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, leastDelayMs)
 	if in.DiskLimit != "" { // a holder that is no worker would get the item again at once
 		ms = cmp.Or(ms, 60_000)
 	}
-	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
+	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, leastPauseMs)
 	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason,
 		KeepsOutput: in.KeepsOutput, NeedsJob: in.NeedsJob, DiskLimit: limit}, cmp.Or(err, pauseErr)
 }
@@ -271,7 +275,7 @@ func delayMs(field string, header jsonform.Raw, ms, forZero int64) (int64, error
 	if text == "" || text == "null" {
 		return ms, nil
 	}
-	_ = json.Unmarshal(header, &text) // a number stays as it is
+	_ = json.Unmarshal(header, &text) // this unquotes a JSON string; for a number it fails, and text stays as it is
 	d, err := units.ParseDelay(text)
 	if err != nil || ms != 0 {
 		return 0, badRequest(field, `write it as 30 or "Wed, 21 Oct 2026 07:28:00 GMT"`, "%s is neither seconds nor an HTTP date, or stands beside %[1]s_ms", field)

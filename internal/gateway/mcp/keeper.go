@@ -53,11 +53,12 @@ func newKeeper(agent *toolset.Agent, shared bool) *keeper {
 		loops: map[string]bool{}, held: map[string]grant{}}
 }
 
+// Using notes that the agent works in this loop.
 func (k *keeper) Using(loop string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.loops[loop] && len(k.loops) > 0 {
-		k.renewWithin(0) // find out which of them has ended
+		k.renewWithin(0) // the agent has a new loop, so an earlier one has probably ended; a keepalive will show that
 	}
 	k.loops[loop] = true
 }
@@ -70,6 +71,7 @@ func (k *keeper) Granted(h lease.Handle, duration time.Duration) {
 	k.renewWithin(duration / 3)
 }
 
+// Finished forgets a lease that the agent has ended. Generation 0 stands for any lease of the key.
 func (k *keeper) Finished(key string, generation uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -93,7 +95,8 @@ func (k *keeper) called() {
 	defer k.mu.Unlock()
 	firstSharedCall := k.shared && !k.active
 	if k.agent.Item == nil && (len(k.loops) == 0 || firstSharedCall) {
-		k.active, k.joins = k.shared, true
+		k.active = k.shared
+		k.joins = true
 		k.renewWithin(0)
 	}
 }
@@ -168,10 +171,11 @@ func (k *keeper) renew(ctx context.Context) {
 		interval = min(interval, g.duration/3)
 	}
 	k.due = time.Now().Add(max(interval, shortestPause))
-	loops, joins := slices.Collect(maps.Keys(k.loops)), k.joins
+	joins := k.joins
+	k.joins = false
+	loops := slices.Collect(maps.Keys(k.loops))
 	// An agent that a worker started uses the worker's loop. Unless the agent holds leases of its own, we leave
 	// that loop to the worker to renew, so that the item becomes free again if the worker dies.
-	k.joins = false
 	if k.agent.Item != nil && len(k.held) == 0 {
 		loops = nil
 	}
@@ -274,7 +278,9 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 	var releases errgroup.Group
 	releases.SetLimit(256) // enough to release all leases of a full loop within giveBackWithin, even over a slow link
 	for _, l := range status.Leases {
-		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // another process's lease, or a lock that ends with its item
+		ofOtherProcess := k.shared && held[l.Key].Generation != l.Generation
+		endsWithItem := l.LockFor != "" // a lock that was taken for an item
+		if ofOtherProcess || endsWithItem {
 			continue
 		}
 		releases.Go(func() (err error) {
@@ -283,7 +289,8 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 			} else if path, isLock := boardpb.LockPath(l.Key); isLock {
 				_, err = loop.Unlock(ctx, []string{path}, client.UnlockOptions{Generation: l.Generation, Literal: true})
 			} else {
-				_, err = k.agent.Loops.Release(ctx, k.agent.Caller, lease.HandleOf(loop.Board(), l), true)
+				const refund = true // the attempt does not count
+				_, err = k.agent.Loops.Release(ctx, k.agent.Caller, lease.HandleOf(loop.Board(), l), refund)
 			}
 			return err
 		})

@@ -76,7 +76,7 @@ type walker struct {
 	top     string
 	asError func(*boardpb.Result) error
 	files   []File
-	links   int
+	links   int // how many links were followed; they have the same limit as the files
 }
 
 // visit adds a file, or the files of a directory. above lists the directories that lead to it, so that a link to one of them is
@@ -131,17 +131,25 @@ func (w *walker) visitChildren(f File, above []string) error {
 
 // Resolve returns the path from dir to the target of a link, and whether that exists and lies inside.
 func Resolve(dir, link string) (below string, inside bool) {
-	var err error
-	for _, p := range []*string{&dir, &link} {
-		if *p, err = filepath.Abs(*p); err == nil {
-			*p, err = filepath.EvalSymlinks(*p)
-		}
-		if err != nil {
-			return "", false
-		}
+	realDir, err := realAbsolutePath(dir)
+	if err != nil {
+		return "", false
 	}
-	below, err = filepath.Rel(dir, link)
+	target, err := realAbsolutePath(link)
+	if err != nil {
+		return "", false
+	}
+	below, err = filepath.Rel(realDir, target)
 	return below, err == nil && filepath.IsLocal(below)
+}
+
+// realAbsolutePath makes a path absolute, and resolves its links.
+func realAbsolutePath(local string) (string, error) {
+	absolute, err := filepath.Abs(local)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(absolute)
 }
 
 // RefuseSpecial is the refusal of a pipe, a socket or a device.

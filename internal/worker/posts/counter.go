@@ -46,7 +46,8 @@ func (c *Counter) swapStep(id, name string) (outer string) {
 	if c.steps == nil {
 		c.steps = map[string]string{}
 	}
-	outer, c.steps[id] = c.steps[id], name
+	outer = c.steps[id]
+	c.steps[id] = name
 	if name == "" {
 		delete(c.steps, id)
 	}
@@ -92,7 +93,7 @@ func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
 	if c.calls == nil {
 		c.calls = map[string]int{}
 	}
-	equal := Hash(step, digest)
-	c.calls[equal]++
-	return fmt.Sprint(equal, "-", c.calls[equal]), nil
+	hash := Hash(step, digest)
+	c.calls[hash]++
+	return fmt.Sprint(hash, "-", c.calls[hash]), nil
 }

@@ -91,8 +91,8 @@ func (s *Service) prepareCheck(ctx context.Context, actor *boardpb.Actor, reques
 		return nil, nil, refuse(refused)
 	}
 	if _, err = s.findMarker(ctx, view); errors.Is(err, errWrongStore) && request.AcceptStore {
-		// The store lacks the cluster's files, and the operator wants to accept it anyway. Refuse that if the nodes turn out to
-		// use different stores, because then only this node may have lost its mount.
+		// The store lacks the cluster's files, and the operator wants to accept it anyway. Accept it unless the nodes turn out to
+		// use different stores (errNotShared). In that case, this node may merely have lost its mount.
 		if err = s.askAndCompare(ctx); !errors.Is(err, errNotShared) {
 			s.Logger.Warn("an operator has accepted a store that lacks the cluster's files", "store", s.Store.Location, "by", actor.Principal)
 			err = s.putMarker(ctx)
@@ -109,7 +109,8 @@ func distinctFiles(view *state.View, boards []string) (files []*boardpb.Attachme
 	for _, name := range boards {
 		for _, file := range view.Board(name).Attachments() {
 			if !seen[file.Sha256] {
-				seen[file.Sha256], files = true, append(files, file)
+				seen[file.Sha256] = true
+				files = append(files, file)
 			}
 		}
 	}
@@ -177,9 +178,10 @@ func (s *Service) copyHere(ctx context.Context, file *boardpb.Attachment) error 
 	u := s.newUpload("", board.SystemActor().Principal, file.Size)
 	err = u.run(ctx, view, &wirepb.UploadStart{Name: file.Name, Size: file.Size}, r)
 	_ = r.Close()
-	// A refusal from the reader means only that the upload stopped taking bytes. Any other error of the reader is the real cause.
-	if unread := reading(); unread != nil && refusalIn(unread) == nil {
-		return unread
+	// If the read has failed, that is the real cause. The exception is a refusal, which brokeOff makes when the upload stops
+	// taking bytes.
+	if readErr := reading(); readErr != nil && refusalIn(readErr) == nil {
+		return readErr
 	}
 	if err == nil && u.sum != file.Sha256 {
 		return errDamaged

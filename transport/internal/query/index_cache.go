@@ -186,7 +186,9 @@ func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb
 	if isNarrow && !c.beatsScan(name, b, actor, request) {
 		return nil, scanNarrow, false
 	}
-	return c.slotFor(view, name), scanMemory, c.isTooLargeToScan(b) && !isNarrow
+	s = c.slotFor(view, name)
+	waits = c.isTooLargeToScan(b) && !isNarrow
+	return s, scanMemory, waits // scanMemory counts only if s is nil, for lack of room
 }
 
 // slotFor returns nil if there is no room for the index.
@@ -275,10 +277,10 @@ func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View
 			return
 		}
 		turn.release()
-		pace(0)
+		pace(0) // a long update now waits for its next turn
 		b = newest().Board(s.name.board)
 	}
-	s.index.clear()
+	s.index.clear() // the board is gone, or the index was dropped or given up
 }
 
 // round runs one round of an update. It gives the index up if anything goes wrong.

@@ -38,8 +38,11 @@ func room(b *state.Board) *wirepb.Room {
 // all sizes, so this one is computed for items whose input is a prompt of the usual size.
 func roomForOlderClients(memory uint64, disk *state.DiskRoom) uint64 {
 	const prompt, rest = 8 << 10, 400 // the bytes of such an item: its input, and everything else
+	// Such an item has one size as the client counts it, and other sizes in memory and on disk. Each room is scaled accordingly.
 	asCounted := prompt + rest + disk.ItemBytes
-	return min(memory*asCounted/(disk.ReferenceBytes+rest+disk.ItemBytes), disk.Left*asCounted/(prompt+rest))
+	inMemory := disk.ReferenceBytes + rest + disk.ItemBytes // memory holds only a reference to the input
+	const onDisk = prompt + rest
+	return min(memory*asCounted/inMemory, disk.Left*asCounted/onDisk)
 }
 
 func roomUses(b *state.Board, q *wirepb.StatsQuery) (out []*wirepb.RoomUse) {

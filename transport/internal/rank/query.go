@@ -26,7 +26,7 @@ const (
 // words with that stem, and the odd one after it for those that add a version, as sqlite3 does to sqlite.
 type query struct {
 	text   string
-	terms  map[string]int
+	terms  map[string]int      // by stem, its even term
 	starts map[uint16][]string // the prefixes that a word with one of the stems must have, by their sieveHash
 	sieve  *sieve
 	recent []recentWord
@@ -60,9 +60,11 @@ func (q *query) add(word string) {
 		q.terms[stem] = 2 * len(q.terms)
 	}
 	starts := []string{word}
-	if isStemmed(word) { // the stemmer may replace the last two letters, as in "dying" and "die"
-		starts = append(starts, stem[:max(min(2, len(stem)), len(stem)-2)])
-		if stem[1:] == "ie" {
+	if isStemmed(word) {
+		// A word may differ from its stem in the stem's last two letters. So drop those letters, but keep at least two.
+		shortest := min(2, len(stem))
+		starts = append(starts, stem[:max(shortest, len(stem)-2)])
+		if stem[1:] == "ie" { // "dying" has the stem "die"
 			starts = append(starts, stem[:1]+"y")
 		}
 	}
@@ -110,17 +112,20 @@ func isVersioned(term int) bool { return term%2 == 1 }
 // termOf is the number of a word's term, or -1.
 func (q *query) termOf(word []byte) int {
 	n := len(word)
+	// Find the word's place in the cache by a cheap hash of its length and a few of its bytes. The multiplication (Fibonacci
+	// hashing) spreads them over the top bits.
 	mixed := uint64(sieveHash(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
 	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)&uint64(len(q.recent)-1)]
 	if bytes.Equal(recent.word, word) {
 		return recent.term
 	}
 	q.misses++
-	if q.misses == firstRecent {
+	if q.misses == firstRecent { // this search meets many words, so the cache gets its full size
 		q.recent = make([]recentWord, 1<<recentBits)
 	}
 	term := -1
-	if slices.ContainsFunc(q.starts[sieveHash(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
+	beginsWord := func(start string) bool { return string(word[:min(len(start), len(word))]) == start }
+	if slices.ContainsFunc(q.starts[sieveHash(word)], beginsWord) {
 		if number, found := q.terms[stemOf(string(word))]; found {
 			term = number
 		} else if number, found := q.terms[stemOf(nameBeforeVersion(word))]; found {

@@ -44,9 +44,10 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	if refused != nil {
 		return s.FailedRead(refused)
 	}
-	// Some reads wait further, in this order: for a change of many items to end, for a phase to be completed, or for a message or
-	// news.
-	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, settledFor(ctx, n, request, view)))
+	// Some reads wait for a later View.
+	view = settledFor(ctx, n, request, view)          // until a change of many items has ended
+	view = s.awaitPhase(ctx, n, actor, request, view) // until a phase is completed
+	view = s.holdRead(ctx, n, actor, request, view)   // until there is a message or news
 	var answer *wirepb.ReadResponse
 	if query.Ranks(request) {
 		answer = s.searchInTurn(ctx, n, actor, request)
@@ -101,7 +102,7 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 		answer.Failure = refused
 	}
 	if answer = s.fitRead(answer); answer.Failure == nil {
-		s.readAnswer(b, actor, request, answer)
+		s.readAnswer(b, actor, request, answer) // records what the caller was shown
 	}
 	return answer
 }

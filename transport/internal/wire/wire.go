@@ -64,7 +64,7 @@ func New(dial func(context.Context, string) (net.Conn, error), files *certs.File
 func NewRenewing(dial func(context.Context, string) (net.Conn, error), files *certs.Files, renewalWarning func() string, logger hclog.Logger) *Wire {
 	w := &Wire{dial: dial, Files: files, renewalWarning: renewalWarning, logger: logger.Named("tls"),
 		troubles: rate.Sometimes{First: 3, Interval: troubleSaid}, expiring: rate.Sometimes{First: 1, Interval: expirySaid}}
-	w.Reloaded(false, nil)
+	w.Reloaded(false, nil) // nothing has changed or failed; this fills pin and gives the first warning
 	return w
 }
 
@@ -199,9 +199,9 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Look gives a clear error if only one end uses TLS. Its flags say whether this end uses TLS, and whether this end was
-	// dialled.
-	conn = certs.Look(w.withBBR(conn), w.Files != nil, false)
+	// Look gives a clear error if only one end uses TLS.
+	const accepted = false // this end has dialled
+	conn = certs.Look(w.withBBR(conn), w.Files != nil, accepted)
 	if w.Files == nil {
 		return conn, nil
 	}
@@ -220,7 +220,8 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 // TakeRaft sets up a connection that this node's Raft port has accepted. With TLS, it fails for a caller without a node's
 // certificate before that caller has got any data.
 func (w *Wire) TakeRaft(conn net.Conn) (net.Conn, error) {
-	conn = certs.Look(conn, w.Files != nil, true)
+	const accepted = true // the other end has dialled
+	conn = certs.Look(conn, w.Files != nil, accepted)
 	if w.Files == nil {
 		return conn, nil
 	}

@@ -59,7 +59,7 @@ async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) 
                 await client._send(get(f"keys/{key}"))
         except (Unavailable, RateLimited):
             raise
-        except Error:
+        except Error:  # The node refuses the undeclared key, so no post will declare a namespace.
             break
         coming.append({"pattern": pattern, "mode": "leased"})
     return coming
@@ -114,12 +114,15 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     try:
         async for row in _listing(client, board, backlog):
             stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
-            stays += LEASE_BYTES * any(pattern.fullmatch(row["key"]) for pattern in leased)
+            if any(pattern.fullmatch(row["key"]) for pattern in leased):
+                stays += LEASE_BYTES
             sizes.pop(row["key"], None)
-    # The caller may not list the keys, so any of the items may exist already. Compare the list with an empty board.
     except Forbidden:
+        # The caller is not allowed to list the keys, so any of the items may exist already. Compare the list only with
+        # the board's own limit. Bytes that were not listed count as bytes that the board can drop.
         room = {"board_bytes": room["board_bytes"]}
-    if not (shortage := _shortage(sizes, room, max(0, board["bytes"] - stays))):
+    history_bytes = max(0, board["bytes"] - stays)
+    if not (shortage := _shortage(sizes, room, history_bytes)):
         return _warn_if_tight(sizes, room)
     setting, need, left = shortage
     of_board = ""

@@ -42,19 +42,23 @@ class _AgentInLoop:
             hold.steps.knows_all = False
         # A view tells the jobs of one name apart only by the id of their loop.
         query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
-        request, send, answer = replace(request, job_agent=self.claim.nonce, query=query), self.claim.session.send, {}
-        if request.path.startswith("tools/"):
-            try:
-                return (answer := await send(replace(request, query=query | {"news_rev": await self.news_position()})))
-            except Error as error:
-                answer = error.json  # A tool's refusal has news too.
-                # An error with a text is the tool's own. If an older node only lacks news_rev, the request is sent
-                # again below without it.
-                if "text" in answer or not _features.JOB_NEWS.is_missing(error):
-                    raise
-            finally:
-                self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
-        return await send(request)
+        request = replace(request, job_agent=self.claim.nonce, query=query)
+        send = self.claim.session.send
+        if not request.path.startswith("tools/"):
+            return await send(request)
+        # A tool's answer includes the news after news_rev, and says up to which revision that news goes.
+        answer: Object = {}
+        try:
+            answer = await send(replace(request, query=query | {"news_rev": await self.news_position()}))
+            return answer
+        except Error as error:
+            answer = error.json  # A tool's refusal has news too.
+            is_from_tool = "text" in answer
+            if is_from_tool or not _features.JOB_NEWS.is_missing(error):
+                raise
+        finally:
+            self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
+        return await send(request)  # The node is too old to know news_rev, so send the request without it.
 
 
 @contextmanager

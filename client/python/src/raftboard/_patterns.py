@@ -22,10 +22,12 @@ class KeyFinder:
 
     def __init__(self, keys: Collection[str], patterns: Collection[str]) -> None:
         self._sorted = sorted(keys) if patterns else []
+        # For each literal text that follows a star in some pattern, this lists the keys that contain the text.
         self._containing: dict[str, list[str]] = {part: [] for pattern in patterns for part in _later_parts(pattern)}
         lengths = set(map(len, self._containing))
         for key in keys if lengths else ():
-            for part in self._containing.keys() & {key[at : at + n] for n in lengths for at in range(len(key) - n + 1)}:
+            substrings = {key[at : at + n] for n in lengths for at in range(len(key) - n + 1)}
+            for part in self._containing.keys() & substrings:
                 self._containing[part].append(key)
 
     def candidates(self, pattern: str) -> Sequence[str]:
@@ -34,6 +36,7 @@ class KeyFinder:
         The pattern must be one of those that were given to the constructor.
         """
         prefix = pattern.partition("*")[0]
+        # The keys that begin with the prefix lie between these positions. U+10FFFF is the greatest character.
         start, end = bisect_left(self._sorted, prefix), bisect_left(self._sorted, prefix + "\U0010ffff")
         fewest = min((self._containing[part] for part in _later_parts(pattern)), key=len, default=None)
         return fewest if fewest is not None and len(fewest) < end - start else self._sorted[start:end]

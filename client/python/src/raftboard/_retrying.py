@@ -32,6 +32,7 @@ def warn_of_hard_limits(seconds: float, namespaces: Iterable[Object], board: str
     """Warn of each namespace whose max_attempts would park an item before `retry_for` is over."""
     for space in namespaces:
         limit = space.get("max_attempts", 0)
+        # Add up the pauses between the attempts that the limit allows. They double from one second on.
         attempts, paused = 1, 0
         while attempts < limit and paused < seconds:
             paused += min(2 ** (attempts - 1), LONGEST_PAUSE)

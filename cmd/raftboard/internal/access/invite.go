@@ -135,13 +135,14 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 		expiry = "expires in " + render.Duration(f.TTL.Milliseconds())
 	}
 	nodes := made.Endpoints
-	if len(f.addresses) > 0 {
+	if len(f.addresses) > 0 { // the string then has those addresses, so name the nodes that this command has asked
 		nodes = a.g.Endpoints
 	}
 	a.console.Warn("The string is for the cluster at %s, reached %s.", strings.Join(nodes, ", "), a.signedInBy())
 	a.console.Warn("%s", next)
 	a.console.Warn("Keep the string secret. It %s. To revoke it, run: %s", expiry, strings.TrimSuffix(a.console.Hint("{token-revoke}"), "ID")+made.ID)
-	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !profile.IsLoopback(addr) }) {
+	isRemote := func(addr string) bool { return !profile.IsLoopback(addr) }
+	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, isRemote) {
 		a.console.Warn("note: the string names %s, so it works only on the nodes' machine; --address names others", strings.Join(made.Endpoints, ", "))
 	}
 	if len(f.addresses) > 0 {
@@ -155,7 +156,8 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 
 // explainStore says what a new node means for attached files, whose bytes the cluster does not replicate.
 func (a *app) explainStore(ctx context.Context) {
-	status, err := a.remote.Conn.Cluster().Status(ctx, true)
+	const local = true // one node answers from its own view, without asking the others
+	status, err := a.remote.Conn.Cluster().Status(ctx, local)
 	if err != nil {
 		a.console.Warn("note: the store of attachments was not checked: %v", err)
 	}
@@ -177,7 +179,8 @@ func (a *app) explainStore(ctx context.Context) {
 // because the same string works once a node has been restarted with the name.
 func (a *app) warnOfUncertified(ctx context.Context, addresses []string) {
 	nodes := slices.Clone(a.g.Endpoints)
-	if members, err := a.remote.Conn.Cluster().Membership(ctx, false); err == nil {
+	const local = false // ask for the cluster's view, and not for one node's own
+	if members, err := a.remote.Conn.Cluster().Membership(ctx, local); err == nil {
 		nodes = append(nodes, members.Endpoints...)
 	}
 	slices.Sort(nodes)
@@ -207,10 +210,11 @@ func (a *app) signIn(ctx context.Context) error {
 		if err := a.remote.SignIn(); err != nil {
 			return err
 		}
-		// The current profile wins over the default directory. But without --endpoints, a node of another cluster there is an ambiguity.
-		if p := a.g.ProfileInUse(); p != nil && hasEndpoints {
-			return nil
-		} else if p != nil {
+		// The current profile wins over the default directory.
+		if p := a.g.ProfileInUse(); p != nil {
+			if hasEndpoints { // the user has said which cluster is meant
+				return nil
+			}
 			return refuseTwoClusters(ctx, *p, cli.DefaultDataDir)
 		}
 		dir = cli.DefaultDataDir
@@ -262,9 +266,9 @@ func (a *app) awaitNode(ctx context.Context, dir string) {
 		if err == nil && cli.Listens(ctx, endpoints) {
 			return
 		}
-		_, missing := os.Stat(dir)
+		_, statErr := os.Stat(dir)
 		unreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
-		dirOverdue := missing != nil && time.Since(began) > directoryWithin && !a.g.Typed("timeout")
+		dirOverdue := statErr != nil && time.Since(began) > directoryWithin && !a.g.Typed("timeout")
 		if unreadable || dirOverdue || concurrent.Sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}

@@ -15,6 +15,7 @@ var looksLikeData = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
 // readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
 func (r *reader) readTable(l layout) error {
 	header, s := l.header.cells, l.header.rest
+	// l.err is a fault in the first lines, and l.named is how many of the required columns the header has.
 	if header == nil || l.err != nil && l.named < len(r.required()) {
 		return l.err
 	}
@@ -24,7 +25,7 @@ func (r *reader) readTable(l layout) error {
 	if len(l.titles) > 0 {
 		r.noteLoss("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
 	}
-	var spanning tally
+	var spanning tally // the cells that span several lines
 	spanning.addSpanning(l.header.line, header)
 	for i, name := range header {
 		header[i] = strings.Clone(strings.TrimSpace(name))
@@ -46,8 +47,9 @@ func (r *reader) readTable(l layout) error {
 	if s.isSheet {
 		r.sheet.begin(l.header.line, header)
 	}
-	lastLabel := ""
-	members, named := r.memberNames(header), width(header)
+	lastLabel := "" // the first cell of the last row that became an item
+	members := r.memberNames(header)
+	headerWidth := width(header) // without the empty cells at the end
 	var cells []string
 	var value []byte
 	var short, repeated tally
@@ -57,7 +59,7 @@ func (r *reader) readTable(l layout) error {
 		if cells, err = s.next(cells[:0]); err != nil {
 			return err
 		}
-		record := rest[:len(rest)-len(s.text)]
+		record := rest[:len(rest)-len(s.text)] // the text that s.next has just consumed
 		if s.isSheet {
 			r.sheet.enter(line, cells)
 		} else if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
@@ -72,18 +74,18 @@ func (r *reader) readTable(l layout) error {
 		case filled > len(header):
 			return errorAt(line, fmt.Sprintf("put quotes around a cell that contains %q, or name the real header with --header-line", s.delimiter),
 				"the row has %d cells, but the header in line %d has %d", filled, l.header.line, len(header))
-		case named > 1 && slices.Equal(cells[:filled], header[:named]):
+		case headerWidth > 1 && slices.Equal(cells[:filled], header[:headerWidth]):
 			repeated.add(line)
 			continue
-		case len(cells) < named:
+		case len(cells) < headerWidth:
 			if !s.isSheet { // short rows are normal in a sheet, which stores no empty cells
 				if short.rows == 0 && !strings.HasSuffix(record, "\n") {
 					return errorAt(line, "copy or export the file again; if the row is complete, add a line break behind it",
-						"the file ends after %d of the row's %d cells, so it may be cut off", len(cells), named)
+						"the file ends after %d of the row's %d cells, so it may be cut off", len(cells), headerWidth)
 				}
 				short.add(line)
 			}
-			cells = append(cells, make([]string, named-len(cells))...)
+			cells = append(cells, make([]string, headerWidth-len(cells))...)
 		}
 		// The key's template and the flags read seen, and the value is made from cells. The two differ only for a sheet's merged cells.
 		seen := cells
@@ -108,7 +110,7 @@ func (r *reader) readTable(l layout) error {
 				return r.rowTooLong(line)
 			}
 		}
-		value = append(value[:max(1, len(value)-1)], '}')
+		value = append(value[:max(1, len(value)-1)], '}') // the brace replaces the last comma, if there is one
 		items := r.file.Len()
 		if err := r.add(line, value, seen); err != nil {
 			return err
@@ -135,7 +137,7 @@ func (r *reader) readTable(l layout) error {
 // memberNames returns `"name":` for each column. A JSON object needs distinct names, so a column
 // with no name or a repeated one gets its number appended.
 func (r *reader) memberNames(header []string) [][]byte {
-	first := map[string]int{}
+	first := map[string]int{} // by name, the number of the first column that has it, counted from 1
 	for i, name := range slices.Backward(header) {
 		first[name] = i + 1
 	}
@@ -144,6 +146,7 @@ func (r *reader) memberNames(header []string) [][]byte {
 		if name == "" {
 			name = fmt.Sprintf("column_%d", i+1)
 		}
+		// Append the column's number for as long as the name belongs to another column.
 		for first[name] != 0 && first[name] != i+1 {
 			name = fmt.Sprintf("%s_%d", name, i+1)
 		}

@@ -72,7 +72,9 @@ type sheetLayout struct {
 }
 
 func (s *sheetLayout) begin(line int, header []string) {
-	s.header, s.headerLine, s.steers, s.linkNames = header, line, make([]bool, len(header)), map[int]string{}
+	s.header, s.headerLine = header, line
+	s.steers = make([]bool, len(header))
+	s.linkNames = map[int]string{}
 	for _, c := range slices.Concat(s.r.columns, s.r.keyColumns) {
 		if c == nil {
 			continue
@@ -121,7 +123,8 @@ func (s *sheetLayout) fillMerged(line int, cells []string) (stored, seen []strin
 		case merge == nil, merge.top <= s.headerLine, merge.text == stored[i]:
 		case s.r.opts.FillMerged:
 			stored[i], seen[i] = merge.text, merge.text
-		// The range must also start in a column that such a flag reads, or a heading that spans the table would be read as a priority.
+		// A flag such as --priority-from reads this column, and gets the merged text. The range must also start in such a column.
+		// Otherwise a heading that spans the table would be read as a priority.
 		case s.steers[i] && s.steers[merge.left]:
 			seen[i] = merge.text
 			s.found[mergedSteering].add(line, i)
@@ -162,7 +165,11 @@ func (s *sheetLayout) appendLink(value []byte, line, column int, cell string) []
 func (s *sheetLayout) linkName(column int) string {
 	if s.linkNames[column] == "" {
 		name := cmp.Or(s.header[column], fmt.Sprint("column_", column+1))
-		for slices.Contains(s.header, name+"_link") || slices.Index(s.header, name) >= 0 && slices.Index(s.header, name) != column {
+		namesOtherColumn := func(name string) bool {
+			first := slices.Index(s.header, name)
+			return first >= 0 && first != column
+		}
+		for slices.Contains(s.header, name+"_link") || namesOtherColumn(name) {
 			name = fmt.Sprint(name, "_", column+1)
 		}
 		s.linkNames[column] = name + "_link"

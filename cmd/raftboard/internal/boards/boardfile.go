@@ -89,17 +89,18 @@ func (a *app) saveExport(ctx context.Context, export exporter, path string, comp
 // final state.
 func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string, compress *compression) error {
 	var head savedBoard
-	export, toFile := compress.of(a.exportOf(ctx, c.Board(name).Export, &head)), !userfile.IsStdout(path)
+	export := compress.of(a.exportOf(ctx, c.Board(name).Export, &head))
+	toFile := !userfile.IsStdout(path)
 	if toFile {
 		if err := userfile.Create(path, replayHint(path), export); err != nil {
 			return err
 		}
 	}
-	r, sent := c.CloseBoard(ctx, name)
-	_, err := cli.Settled(r, sent)
+	r, closeErr := c.CloseBoard(ctx, name)
+	_, err := cli.Settled(r, closeErr)
 	switch {
 	// The close was forbidden or never proposed, so the board is known to be open.
-	case errors.Is(sent, client.ErrForbidden), errors.Is(sent, client.ErrNotDone):
+	case errors.Is(closeErr, client.ErrForbidden), errors.Is(closeErr, client.ErrNotDone):
 		if toFile { // the board is still open, and the copy would block the next try
 			_ = os.Remove(path)
 		}

@@ -104,13 +104,14 @@ raftboard board import juno.jsonl --yes`,
 	return c
 }
 
-// sameCluster refuses a snapshot of another cluster, unless other is set by --new-cluster. A snapshot is of
+// sameCluster refuses a snapshot of another cluster, unless --new-cluster has set acceptOther. A snapshot is of
 // this cluster if it names one of this cluster's nodes, as a member or as an earlier leader.
-func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, other bool) error {
-	if other {
+func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, acceptOther bool) error {
+	if acceptOther {
 		return nil
 	}
-	answer, err := a.remote.AskStatus(ctx, false)
+	const local = false // ask for the cluster's view, and not for one node's own
+	answer, err := a.remote.AskStatus(ctx, local)
 	if err != nil {
 		return err
 	}

@@ -14,10 +14,12 @@ import (
 func storeLine(s *wirepb.StatusResponse) string {
 	var places, identities, problems []string
 	var files, bytes uint64
-	inUse := false
+	configured := false
 	for _, n := range s.GetNodes() {
 		store := n.GetAttachments()
-		files, bytes, inUse = max(files, store.GetFiles()), max(bytes, store.GetBytes()), inUse || store.GetConfigured()
+		files = max(files, store.GetFiles())
+		bytes = max(bytes, store.GetBytes())
+		configured = configured || store.GetConfigured()
 		if place := store.GetLocation(); place != "" && !slices.Contains(places, place) {
 			places = append(places, place)
 		}
@@ -28,8 +30,9 @@ func storeLine(s *wirepb.StatusResponse) string {
 			problems = append(problems, n.GetName()+": "+strings.ReplaceAll(store.Problem, "_", " "))
 		}
 	}
-	if !inUse && files == 0 {
+	if !configured && files == 0 {
 		return ""
 	}
-	return strings.Join(slices.Concat([]string{fmt.Sprintf("ATTACHMENTS %s (%s)", cli.CountOf(files, "file"), render.Bytes(bytes))}, places, problems, identities), "   ")
+	totals := fmt.Sprintf("ATTACHMENTS %s (%s)", cli.CountOf(files, "file"), render.Bytes(bytes))
+	return strings.Join(slices.Concat([]string{totals}, places, problems, identities), "   ")
 }

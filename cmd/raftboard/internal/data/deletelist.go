@@ -67,14 +67,20 @@ func (a *app) eachPage(ctx context.Context, pattern string, visit func(keys []*w
 // firstDeeperKey returns a nested key, such as a/b/c, that a pattern such as a/* leaves out, or "". Errors are ignored, because a board
 // whose namespaces allow no such key refuses the read.
 func firstDeeperKey(ctx context.Context, b *client.Board, pattern string) string {
-	for after, more := "", strings.HasSuffix("/"+pattern, "/*"); more; more = after != "" {
+	if !strings.HasSuffix("/"+pattern, "/*") {
+		return ""
+	}
+	// A page may be empty although more pages follow.
+	for after := ""; ; {
 		page, _, _ := b.List(ctx, pattern+"/**", 1, after, client.ReadOptions{})
 		if len(page.GetItems()) > 0 {
 			return page.Items[0].Key
 		}
 		after = page.GetNext()
+		if after == "" {
+			return ""
+		}
 	}
-	return ""
 }
 
 // noteQueues suggests cancel or purge if the pattern matches items of a queue, because they suit items better than delete. It is only
@@ -114,7 +120,7 @@ func (a *app) previewDelete(ctx context.Context, pattern string, dryRun bool) er
 	})
 	refusal := &boardpb.Result{Code: boardpb.Code_CODE_BAD_KEY, Field: "key",
 		Message: "no key matches " + pattern, Hint: a.console.Hint("{list} shows what is there")}
-	if exitcode.From(err) == exitcode.Unacceptable && !dryRun {
+	if exitcode.From(err) == exitcode.Unacceptable && !dryRun { // the board has refused the listing, so add its reason
 		refusal.Message += ": " + refusalIn(err).GetMessage()
 	} else if err != nil {
 		return err

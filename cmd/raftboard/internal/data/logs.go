@@ -155,7 +155,9 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 	if begins {
 		p.endLine()
 		p.note(attempttext.Course(now, log.Attempts...))
-		before, p.printed = &wirepb.AttemptRow{EndedBy: now.EndedBy}, false
+		p.printed = false
+		// Compare the new attempt with an empty one. Only its ending counts as known, because the note above has told it.
+		before = &wirepb.AttemptRow{EndedBy: now.EndedBy}
 	}
 	for _, piece := range log.Pieces {
 		if piece.Dropped > 0 {
@@ -190,8 +192,8 @@ func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
 	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
 			line := attempttext.Join(attempttext.Course(attempt, log.Attempts...), attempttext.Latest(attempt))
-			// A retry numbers the attempts from 1 again. If a newer attempt has the same number, --attempt finds only that one, so the
-			// hint below names this one by its generation.
+			// A retry numbers the attempts from 1 again. If a newer attempt has the same number, --attempt finds only the newer
+			// attempt, so the hint below gives the older attempt's generation. log.Attempts has the newest first.
 			sharesNumber := slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt })
 			failedBeforeRelease := i > 0 && leaseinfo.IsFailure(attempt.EndedBy) && log.Attempts[i-1].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
 			if attempt.LastLine != "" && (sharesNumber || failedBeforeRelease) {

@@ -85,7 +85,8 @@ func withIgnored(failure error, ignored []string) error {
 	if len(ignored) == 0 {
 		return failure
 	}
-	const start, room = 44, 470
+	const start = 44 // a text that is too long keeps this many bytes of its start, and loses the bytes after them
+	const room = 470 // the most bytes for the text and the remark together
 	text, remark := failure.Error(), "; it ran without these new files, which Git ignores: "+cut(someOf(ignored), 80)
 	if excess := len(text) + len(remark) - room; excess > 0 {
 		text = strings.ToValidUTF8(text[:start]+"…"+text[start+excess:], "")
@@ -108,6 +109,7 @@ func (a *attempt) blameConflict(ctx context.Context, met conflict) error {
 	if err != nil {
 		return err
 	}
+	// winner is the newest commit of another item that has changed these files since the work began, or "".
 	winner, err := a.clone.run(ctx, slices.Concat([]string{"--literal-pathspecs", "rev-list", "-1", "--full-history", "--grep=^" + itemTrailer + ": ",
 		a.tree.Commit + "^.." + met.base, "--"}, met.files[:min(len(met.files), maxFiles)], a.note.Files)...)
 	if err != nil {
@@ -135,6 +137,7 @@ func (a *attempt) runsOnlyOnce(ctx context.Context) (bool, error) {
 // blamePush fails the attempt if a hook accepts an empty commit but not the work, which may hold a secret or a file
 // that is too large. Waiting would never end such a refusal. It returns nil if the push works now.
 func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
+	// try pushes a commit. Unless it is the work's own commit, it is only a trial, and try deletes its ref again.
 	try := func(commit string) error {
 		ref := a.refs() + a.id.refOf(failed.kind, commit)
 		if err := a.push(ctx, commit, ref); err != nil || commit == failed.commit {
@@ -142,6 +145,7 @@ func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 		}
 		return a.clone.moveRefs(ctx, ":"+ref)
 	}
+	// tryEmpty pushes a commit that has the work's parent and changes nothing.
 	tryEmpty := func(message string) error {
 		commit, err := a.clone.commitTree(ctx, failed.commit+"^^{tree}", message, failed.commit+"^")
 		if err != nil {
@@ -155,10 +159,12 @@ func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 		return errors.Join(failed.error, q.err)
 	}
 	err := try(failed.commit)
-	// The empty commit was accepted. Status 1 or a timeout now means that this commit is refused. Anything else is returned as it is.
-	if statusOf(err) != 1 && !errors.Is(err, client.ErrTimeLimit) {
+	// The empty commit was accepted. So Git's exit status 1 or a timeout now means that the work's commit is refused.
+	isRefused := statusOf(err) == 1 || errors.Is(err, client.ErrTimeLimit)
+	if !isRefused {
 		return err
 	}
+	// If the worker wrote the message, try that message without the work.
 	forMessage := !a.commandsMessage && statusOf(tryEmpty(message)) == 1
 	// If the empty commit now fails too, the refusals came from an outage. Otherwise either the worker's message or the work is the
 	// cause.
@@ -177,10 +183,12 @@ type messageRefused struct{ error }
 // keepUncommitted hands over finished work that has no commit which could land.
 func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	t, from := a.tree, a.note.From
+	// again says that an earlier attempt has already handed this work over uncommitted.
 	again := from != nil && from.FinishedFor != "" && from.Form == landnote.Uncommitted
 	a.uncommitted = true
 	if again { // reuse the ref of the earlier attempt
-		t.InUse, t.Commit, t.Ref = false, from.Commit, from.Ref
+		t.InUse = false
+		t.Commit, t.Ref = from.Commit, from.Ref
 		t.Refused = t.Refused || from.Refused
 	} else if t.Commit != "" { // reword the commit, because with its refused message it could not be pushed
 		commit, err := a.clone.commitTree(ctx, t.Commit+"^{tree}", savedSubject+a.id.Key, append([]string{t.Commit + "^"}, t.Merged...)...)
@@ -225,6 +233,7 @@ func (a *attempt) retryThroughOutage(ctx context.Context, operation func(context
 		if !mayBeOutage(err) || causeIsKnown || ctx.Err() != nil {
 			return err
 		}
+		// Test whether Git and the board work without the item's work. If they do, the failure is unexplained.
 		_, trouble := a.clone.trialCommit(ctx, a.tree.Start)
 		if trouble == nil {
 			_, trouble = a.newestHead(ctx)
@@ -234,7 +243,7 @@ func (a *attempt) retryThroughOutage(ctx context.Context, operation func(context
 			if unexplained == 3 {
 				return err
 			}
-			a.wait(ctx, 0)
+			a.wait(ctx, 0) // the shortest pause
 		} else if !a.waitThrough(ctx, n, err) {
 			return uncommitted{err}
 		}

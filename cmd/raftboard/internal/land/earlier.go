@@ -20,6 +20,7 @@ import (
 
 // earlierWork is the saved work that this attempt goes on with, or nil.
 func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
+	// The first note is the newest. A note from before a cancellation does not count.
 	if len(item.GetReview().GetNotes()) == 0 || item.Review.Notes[0].Generation <= item.Review.CancelledAfter {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 		}
 	}
 	note := last.noteIn(item.Review)
-	work := cmp.Or(note.Next, note.From)
+	work := cmp.Or(note.Next, note.From) // what the last attempt has left, or else what it started from
 	if work == nil || note.Branch != a.Name || !landnote.IsCommit(work.Commit) {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (a *attempt) fetchEarlier(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case found[""] == work.Commit:
+	case found[""] == work.Commit: // found is keyed by what follows work.Ref in a ref's name, so "" is that ref itself
 		return a.clone.fetch(ctx, "+"+work.Ref+":"+work.Ref)
 	case work.FinishedFor != "" && work.Unpushed:
 		return unusableWork{errors.New("its finished work has not been pushed, so it waits for a worker in the clone that has it")}
@@ -93,12 +94,14 @@ func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
 	work := a.note.From
 	work.Unusable++
 	delay := pause(work.Unusable, 2*time.Minute)
-	once, unknown := a.runsOnlyOnce(ctx)
-	if work.Unusable >= mostTries && unknown == nil {
-		a.note.From, delay, problem = nil, time.Second, fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
+	once, readErr := a.runsOnlyOnce(ctx)
+	if work.Unusable >= mostTries && readErr == nil {
+		problem = fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
+		a.note.From = nil // this gives the work up
+		delay = time.Second
 	}
-	// If the finished work was given up and the item allows only one attempt, the item fails: its command must not run a second time.
 	a.reportStage(ctx, landnote.HeldUp, problem)
+	// If the finished work was given up and the item allows only one attempt, the item fails: its command must not run a second time.
 	if a.note.From == nil && once && work.FinishedFor != "" {
 		return problem
 	}

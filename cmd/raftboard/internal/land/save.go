@@ -76,7 +76,7 @@ func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	}
 	commit, err := t.commitIndex(ctx, base, strings.TrimSpace(subject+t.Attempt.Key+"\n\n"+t.message)+"\n")
 	if err != nil && t.clone.signs { // this commit never lands, so a locked key must not keep it from being saved
-		t.clone = new(*t.clone)
+		t.clone = new(*t.clone) // a copy, so that other trees still sign their commits
 		t.clone.signs = false
 		return t.commitLeftovers(ctx)
 	}
@@ -98,7 +98,9 @@ func (a *attempt) saveOwn(ctx context.Context) error {
 		}
 	}
 	// The note keeps its stage and problem only if finished work is held up.
-	if note.Next == nil || note.Next.FinishedFor == "" || note.Stage != landnote.HeldUp {
+	isFinished := note.Next != nil && note.Next.FinishedFor != ""
+	keepsStage := isFinished && note.Stage == landnote.HeldUp
+	if !keepsStage {
 		note.Stage, note.Problem = landnote.Saved, ""
 	}
 	a.share(ctx, t, &note)
@@ -148,8 +150,8 @@ func (t *tree) isShared(ctx context.Context) (bool, error) {
 	if t.InUse || t.shared == t.Commit {
 		return t.shared == t.Commit, nil
 	}
-	there, err := t.clone.remoteRefs(ctx, t.Ref)
-	return there[""] == t.Commit, err
+	found, err := t.clone.remoteRefs(ctx, t.Ref)
+	return found[""] == t.Commit, err // found is keyed by what follows t.Ref in a ref's name, so "" is that ref itself
 }
 
 func (t *tree) pushSaved(ctx context.Context) error {
@@ -191,7 +193,9 @@ func (b *Branch) rescue(ctx context.Context, t *tree) error {
 			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: last.From, Next: last.Next, Ignored: last.Ignored}
 			b.share(ctx, t, &note)
 			if !t.Attempt.holds(item.Lease) {
-				_ = b.storeNote(ctx, t.Attempt, note) // the board refuses this under another worker's name, but the attempt's first note has the ref too
+				// The board refuses the note if the dead worker had another name. The next attempt finds the work all the same,
+				// because the dead attempt's first note already names the ref.
+				_ = b.storeNote(ctx, t.Attempt, note)
 			}
 		}
 	}

@@ -24,7 +24,9 @@ import (
 
 func (a *app) queueCommand() *cobra.Command {
 	pause, resume, finish := a.pauseCommand(), a.resumeCommand(), a.finishCommand()
-	pause.SuggestFor, resume.SuggestFor, finish.SuggestFor = []string{"stop"}, []string{"unpause", "start"}, []string{"close"}
+	pause.SuggestFor = []string{"stop"}
+	resume.SuggestFor = []string{"unpause", "start"}
+	finish.SuggestFor = []string{"close"}
 	return cli.Noun(cli.Verb{Use: "queue", Short: "Pause or limit a queue, or keep it open for more work",
 		Long: `A rule applies to all the items of a pattern, whichever worker claims them. An item starts only if
 every rule that matches it allows that. Changing a rule needs the orchestrator or operator role.`,
@@ -89,7 +91,14 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	if err := a.console.Out.Print(view); err != nil {
 		return err
 	}
-	for _, row := range after {
+	a.adviseOnRule(op, v, change, after)
+	return nil
+}
+
+// adviseOnRule prints the warnings and notes that follow the change of a rule. overlapping has the rules that now overlap the
+// pattern, including the pattern's own.
+func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, overlapping []*wirepb.RuleRow) {
+	for _, row := range overlapping {
 		if stop := a.console.BudgetStopText(row.GetRule()); stop != "" && !op.GetPaused() {
 			a.console.Suggest("warning: the queue {word $pattern} $stop", row.Rule.Pattern, stop)
 		}
@@ -106,14 +115,13 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 		a.console.Warn("warning: %s", warning)
 	}
 	if len(op.Budgets)+len(op.PerJob) > 0 {
-		a.noteFirstWave(change.after.GetRule(), after)
+		a.noteFirstWave(change.after.GetRule(), overlapping)
 	}
 	// A new rule that matches no item gets a note. Its items may be posted later, but the pattern may also be mistyped.
 	isNewRule := change.before == nil && change.after != nil
 	if isNewRule && !change.after.GetRule().GetOpen() && describeCounts(change.after.GetCounts()) == "" {
 		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)
 	}
-	return nil
 }
 
 // noteFirstWave warns of budgets that do not know yet what a job costs. Such a budget cannot hold back the
@@ -122,7 +130,7 @@ func (a *app) noteFirstWave(rule *boardpb.QueueRule, overlapping []*wirepb.RuleR
 	if rule == nil {
 		return
 	}
-	var running uint32
+	var running uint32 // the lowest running limit among the rules that cover the whole pattern, or 0 for no limit
 	for _, row := range overlapping {
 		if n := row.GetRule().GetMaxRunning(); n > 0 && covers(row.Rule.Pattern, rule.Pattern) {
 			running = min(n, cmp.Or(running, n))
@@ -227,9 +235,11 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 			return nil
 		},
 		summary: func(c ruleChange) string {
-			if limits := describeLimits(c.after.GetRule()); onlyFair(c.after.GetRule()) {
+			limits := describeLimits(c.after.GetRule())
+			if onlyFair(c.after.GetRule()) {
 				return "the groups of " + c.pattern + " take fair turns"
-			} else if limits != "" {
+			}
+			if limits != "" {
 				return "limited " + c.pattern + " to " + limits
 			}
 			return c.pattern + " has no limit of its own"
@@ -246,7 +256,7 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 		if err != nil && !strings.EqualFold(text, "none") {
 			return errors.New("write a whole number, or none for no limit")
 		}
-		running = new(uint32(n))
+		running = new(uint32(n)) // for "none", n is 0, which removes the limit
 		return nil
 	})
 	c.Flags().Func("rate", "start items at no more than this `rate`, such as 20/s, 100/m, 500/h, 9000/d or 5/10s", func(text string) error {

@@ -24,13 +24,14 @@ func absent(ctx context.Context, b *client.Board, names []string) []string {
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(names, func(name string) bool {
+	mayBePresent := func(name string) bool {
 		i := slices.IndexFunc(answer.GetRows(), func(row *wirepb.WhoRow) bool { return row.GetName() == name })
 		if i < 0 {
 			return answer.GetTotal() > mostNames // the list was cut, so the name may be there all the same
 		}
 		return answer.Rows[i].GetStatus() != "gone"
-	})
+	}
+	return slices.DeleteFunc(names, mayBePresent)
 }
 
 // prepareRemarks returns a function that prints the remarks, to call once the message has been sent. It reads
@@ -39,14 +40,16 @@ func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client
 	if a.g.Quiet {
 		return func() {}
 	}
-	// question is the open question that the letter answers, if any. reaches will say whether the asker gets the reply.
-	question, recipients, reaches := openQuestion(ctx, b, letter.ReplyTo), recipient.Parse(letter.To).Names, false
+	question := openQuestion(ctx, b, letter.ReplyTo) // nil unless the letter answers an open question
+	recipients := recipient.Parse(letter.To).Names
+	reaches := false // whether the asker gets the reply
 	if question != nil {
 		me, _ := a.remote.Me(ctx)
 		reaches = letter.Person || state.Reaches(&boardpb.Message{Kind: boardpb.MessageKind_MESSAGE_KIND_CHAT, Loop: loop,
 			Author: &boardpb.Author{Id: me, Kind: boardpb.AuthorKind_AUTHOR_KIND_AGENT}}, question)
 	}
 	keys := recipient.Parse(letter.To).Keys
+	// The asker is a recipient too. If a job has asked, the reply goes to the job's item.
 	if item := question.GetFromItem(); reaches && item != nil {
 		keys = append(keys, item.Key)
 	} else if reaches {
@@ -61,6 +64,7 @@ func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client
 		for _, name := range missing { // the board accepts a mistyped name
 			a.console.Suggest("note: nobody called $name is here now, so the message waits in that inbox; {who} lists the names", name)
 		}
+		// The remaining notes are only for a reply that has left its question open.
 		if question == nil || openQuestion(ctx, b, letter.ReplyTo) == nil {
 			return
 		}

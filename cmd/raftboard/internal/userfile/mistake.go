@@ -19,14 +19,15 @@ import (
 func Mistake(text string, at int) (what, fix string, line int) {
 	before, rest := strings.TrimRight(text[:at], " \t\r\n"), text[at:]
 	starts := func(pattern string) bool { return regexp.MustCompile(`^(?:` + pattern + `)`).MatchString(rest) }
-	fence := -1
+	fence := -1 // the offset of the line break before a Markdown fence that opens JSON
 	if found := regexp.MustCompile("\n```(?:json|\\s*[{[])").FindStringIndex(text); found != nil {
 		fence = found[0]
 	}
 	switch {
 	case MarkedEncoding(text) != nil:
 		what, fix = "a byte order mark", "remove it; if the value comes from a file, name that file instead of passing its text"
-	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
+	// A language model often writes a sentence before its fenced JSON. A text that begins with # is a Markdown document instead.
+	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#':
 		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
 	// The text is prose and not broken JSON, so it has no slip to name.
 	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):
@@ -65,9 +66,12 @@ func Invisible(text string) string {
 // looksLikeJSON tells a broken object or array, perhaps behind a fence or comments, from prose such as
 // "[draft] notes".
 func looksLikeJSON(text string) bool {
+	// Prose may begin with words in brackets, followed by a space and a letter.
 	if regexp.MustCompile(`^\[[^"\[\]{\n]*\] +\pL`).MatchString(text) {
 		return false
 	}
+	// The preamble is any white space, fence lines and comments. After it must come a {, a [ that no ordinary word follows, or a
+	// fence that says json.
 	const preamble = "(?:[\\s\\pZ\\p{Cf}]|(?:```|~~~|//|#).*\n|/\\*(?s:.*?)\\*/)*"
 	return regexp.MustCompile(`^` + preamble + `(?:\{|\[\s*(?:[^\pL\s]|$|NaN|Infinity|None|null|[Tt]rue|[Ff]alse)|` + "```json)").MatchString(text)
 }

@@ -261,13 +261,16 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
-	opts.DrainTimeout, opts.FinishesKept = 0, true
-	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
+	opts.DrainTimeout = 0    // limitDrain enforces the timeout in the client's place
+	opts.FinishesKept = true // a job first stores the output that this machine has kept from an earlier attempt
+	opts.Abort = aborted.Done()
+	opts.OnItem, opts.OnProgress, opts.OnError = display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
 		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
-	defer sweepDirs()()
+	awaitSweep := sweepDirs()
+	defer awaitSweep()
 	stopWatching := display.watchWaits(ctx, b, opts.Pattern)
 	switch {
 	case git.Name != "":
@@ -378,12 +381,14 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if err := files.fetch(ctx); err != nil {
 		return done, err
 	}
-	env, cleanUp, err := w.childEnv(lease, dirs, w.runner.RequireFinish, w.runner.RequireFinish)
+	releaseParks := w.runner.RequireFinish // a release by the command then counts as an attempt, and so may park the item
+	env, cleanUp, err := w.childEnv(lease, dirs, w.runner.RequireFinish, releaseParks)
 	if err != nil {
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	env, log := append(env, slotEnv(lease), strictEnv(w.strict)), w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
+	env = append(env, slotEnv(lease), strictEnv(w.strict))
+	log := w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, argv, input, env, log)
 	}
@@ -420,7 +425,8 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	if place.Tree != "" {
 		place.Env = append(place.Env, noteTreeState(ctx, place.Tree, job.StepDirOf(files.in)))
 	}
-	defer job.ForwardCounts(files.in, lease)()
+	stopForwarding := job.ForwardCounts(files.in, lease)
+	defer stopForwarding()
 	runner := w.runnerFor(files.in)
 	runner.Argv, runner.Dir = argv, place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)

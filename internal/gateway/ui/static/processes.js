@@ -16,12 +16,17 @@ export const processesOf = (workers) =>
 
 /** @param {ProcessRow} row */
 export function processState({ draining, rests_ms, failing_slots, failing_groups, backing_off }) {
-  if (draining || rests_ms) return draining ? "drains" : "rests";
+  if (draining) return "drains";
+  if (rests_ms) return "rests";
   if (backing_off || failing_groups) return "backs off";
   return failing_slots ? "slot fails" : "connected";
 }
 
-/** Says what happens next to a group of processes that back off. @param {NamedProcess[]} group */
+/**
+ * Says what happens next to a group of processes that back off. The first process stands for the group, and details are given
+ * only if it is alone. Its `failing_groups` are groups of items, not of processes.
+ * @param {NamedProcess[]} group
+ */
 function backOffText([{ backing_off, failing_slots, failing_groups, retry_for_ms, probe_in_ms, rides_out_ms }, ...others]) {
   if (!backing_off && !failing_slots) return undefined;
   const alone = others.length === 0;

@@ -51,13 +51,15 @@ export async function listKeys(get, patterns, limit, after = "") {
   const rows = [...byKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   // The page ends at the earliest key at which a listing was cut short. Otherwise the next page would skip the rest of that
   // listing.
-  const [next] = [...pages.flatMap((page) => page.next ?? []), ...(rows.length > limit ? [rows[limit - 1].key] : [])].sort();
+  const ends = pages.flatMap((page) => page.next ?? []);
+  if (rows.length > limit) ends.push(rows[limit - 1].key); // the merged rows are cut short too
+  const [next] = ends.sort();
   return { keys: rows.filter((row) => !next || row.key <= next), next };
 }
 
 /**
  * Loads a page of a key's versions. The board records each read of a value as a change, so loading on every change would never stop.
- * This loads only when the key's row in a listing has changed, or `invalidations`, the number of invalidations seen so far.
+ * This loads only when the key's row in a listing or `invalidations` has changed. That is the number of invalidations seen so far.
  * @param {string} key @param {Params} page @param {number} invalidations
  * @returns {Loaded<{stamp: string, count?: number, versions: Entry[], has_more?: boolean}>}
  */

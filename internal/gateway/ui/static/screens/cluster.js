@@ -94,6 +94,10 @@ function largestBoards({ boards, memory, disk }) {
   );
 }
 
+/**
+ * The card of the store is hidden while the node replays its log (`unapplied_entries`). A leadership that is `resumed` only ended
+ * a stall of the same leader, so it is not listed as an election.
+ */
 export function ClusterScreen() {
   const { cluster } = useSession();
   if (!cluster) return null;
