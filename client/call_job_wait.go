@@ -27,10 +27,12 @@ func (c *Client) callPastJob(ctx context.Context, req request) (answer, error) {
 		if err = c.rest(ctx, shortestTry); err == nil {
 			ans, err = c.call(ctx, req)
 		}
+		if err == nil && !hidesEarlierTries(req.apply.Command, ans.result) {
+			continue // the new answer is true of all tries, so it stands
+		}
+		// The new try has failed, or its refusal leaves open whether an earlier try ran. The error must then say what the earlier
+		// tries have shown. If they have shown nothing, the new answer or error stands.
 		switch {
-		// The new answer is true of all tries, so it stands. In the other cases, the new try has failed, or its refusal leaves open
-		// whether an earlier try ran. The error must then say what the earlier tries have shown.
-		case err == nil && !hidesEarlierTries(req.apply.Command, ans.result):
 		case last.RunsAsJob():
 			// The command has begun as a background job, which goes on without this caller.
 			return answer{}, &Error{Result: last, cause: contextError(ctx)}

@@ -111,7 +111,7 @@ func (s *session) leaveIfSucceeded() bool {
 	defer s.mu.Unlock()
 	s.leaving = errSucceeded
 	for id, x := range s.pending {
-		if x.repeat || !x.sent {
+		if x.repeat || !x.sent { // the call is safe to send to another node, so wake its caller without an answer
 			delete(s.pending, id)
 			x.gone = true
 			x.done <- struct{}{}
@@ -121,7 +121,7 @@ func (s *session) leaveIfSucceeded() bool {
 	return true
 }
 
-// succeeded tells whether another node has replaced ep as the leader. It returns true only once for each time that ep has led, so
+// succeeded tells whether ep has a successor as the leader. It returns true only once for each time that ep has led, so
 // that a client which reaches no other node can still use ep as a slow follower.
 func (r *router) succeeded(ep *endpoint) bool {
 	r.mu.Lock()

@@ -144,7 +144,9 @@ func (w *worker) finalProgress() {
 	}
 	ctx, cancel := w.callContext(partingTime)
 	defer cancel()
-	queue, _, _ := w.b.QueueWithFeeders(ctx, w.opts.Pattern, 0, ReadOptions{}) // after an error queue is nil, which WorkProgress allows
+	const postedAnyTime = 0
+	// After an error queue is nil, which WorkProgress allows.
+	queue, _, _ := w.b.QueueWithFeeders(ctx, w.opts.Pattern, postedAnyTime, ReadOptions{})
 	w.tellProgress(queue)
 }
 

@@ -139,7 +139,7 @@ func (g *historyGuard) appendConflict(mark *commitMark, r *raft.AppendEntriesReq
 			break
 		}
 		switch ours := g.stored(e.Index); {
-		case ours == nil:
+		case ours == nil: // there is nothing to compare
 		// Both copies come from the same append. If one was altered since, the comparison of the nodes' digests finds that.
 		case ours.Term == e.Term && ours.AppendedAt.Equal(e.AppendedAt):
 		case ours.Term == e.Term && (ours.Type != e.Type || !bytes.Equal(ours.Data, e.Data)):
@@ -167,8 +167,11 @@ func (g *historyGuard) wantsOverlap(mark *commitMark, r *raft.AppendEntriesReque
 	ours := g.stored(mark.Index)
 	lacksMarkedEntry := ours == nil || ours.Term != mark.Term // then there is nothing to compare
 	overlapsAlready := len(r.Entries) > 0 && r.PrevLogEntry < mark.Index
-	g.compared = lacksMarkedEntry || overlapsAlready || !g.n.takesAppendAfter(mark.Index-1)
-	return !g.compared
+	if lacksMarkedEntry || overlapsAlready || !g.n.takesAppendAfter(mark.Index-1) {
+		g.compared = true // asking for the marked entry would show nothing more
+		return false
+	}
+	return true
 }
 
 // stored is an entry of this node's log, or nil. Any other error of the store stops the node by itself.
@@ -212,15 +215,18 @@ func (g *historyGuard) snapshotConflict(mark *commitMark, r *raft.InstallSnapsho
 // history must list the leadership under which the entry was written, and that leadership must have lasted until the entry's board
 // time.
 func leadershipConflict(mark *commitMark, later *boardpb.ClusterRecord) string {
-	all, ended := later.GetLeaderships(), later.GetTMs()
+	all := later.GetLeaderships()
+	// Walk from the newest leadership back. Each one ends where the next begins, and the newest lasts until the state's own time.
+	ended := later.GetTMs()
 	for _, l := range slices.Backward(all) {
 		if leadMarkOf(l) != mark.Lead {
 			ended = l.TMs
-		} else if ended < mark.TMs {
-			return fmt.Sprintf("in its snapshot, term %d ends %d ms before that entry", l.Term, mark.TMs-ended)
-		} else {
-			return ""
+			continue
 		}
+		if ended < mark.TMs {
+			return fmt.Sprintf("in its snapshot, term %d ends %d ms before that entry", l.Term, mark.TMs-ended)
+		}
+		return ""
 	}
 	// A state keeps only its last leaderships, so the marked one may have dropped out of the list.
 	forgotten := len(all) >= state.MaxLeaderships && all[0].Term >= mark.Lead.Term

@@ -46,11 +46,12 @@ func (s *Server) openPort(flag, addr string) (net.Listener, error) {
 	listener, err := s.cfg.Network.Listen(addr)
 	host, port, _ := net.SplitHostPort(addr)
 	if err == nil && !wire.Loopback(host) {
-		// The host does not look like loopback, but may have resolved to it. Validate took it for a network address, so
-		// authentication is on, or the operator has waived it. That makes it safe to listen on all interfaces instead. The admin
-		// port is the exception, because it has no authentication.
+		// The host does not look like loopback, but may have resolved to it.
 		switch bound, _, _ := net.SplitHostPort(listener.Addr().String()); {
 		case !wire.Loopback(bound): // other machines can reach the port, as intended
+		// The machine's own name has resolved to loopback, so listen on all interfaces instead. That is safe: Validate took the
+		// host for a network address, so authentication is on, or the operator has waived it. The admin port is the exception,
+		// because it has no authentication.
 		case flag != "admin-addr" && (bound == debianHostIP || isMachineName(host)):
 			s.cfg.Logger.Info("listening on all interfaces, because this machine resolves its own name to loopback", flag, addr, "resolved", bound)
 			if err = listener.Close(); err == nil {

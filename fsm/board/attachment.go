@@ -73,14 +73,16 @@ func admitFiles(x *state.Txn, w *write) *boardpb.Result {
 			return r
 		}
 	}
-	had, added := map[string]uint64{}, map[string]bool{}
+	sizeBefore := map[string]uint64{} // by hash, the files that the write may keep without a ticket
 	for _, a := range w.hadFiles {
-		had[a.Sha256] = a.Size
+		sizeBefore[a.Sha256] = a.Size
 	}
-	total, used := uint64(0), x.StoredBytes(x.BoardName())
+	writeBytes := uint64(0)
+	boardBytes := x.StoredBytes(x.BoardName())
+	added := map[string]bool{} // the hashes of the files that this write has added to boardBytes
 	for i, a := range w.files {
-		total += a.Size
-		if size, kept := had[a.Sha256]; kept && size == a.Size {
+		writeBytes += a.Size
+		if size, kept := sizeBefore[a.Sha256]; kept && size == a.Size {
 			continue
 		}
 		f := x.StoredFile(a.Sha256)
@@ -90,15 +92,16 @@ func admitFiles(x *state.Txn, w *write) *boardpb.Result {
 		// The file may have been uploaded for another board, under the limits of that one. So check this board's limits,
 		// unless the file already counts here: the board has it, or it was uploaded for this board (AwaitedBy).
 		if !added[f.Sha256] && !slices.Contains(f.Boards, x.BoardName()) && !slices.Contains(f.AwaitedBy, x.BoardName()) {
-			if r := roomForFile(x.Settings(), w.key, used, f.Size); r != nil {
+			if r := roomForFile(x.Settings(), w.key, boardBytes, f.Size); r != nil {
 				return r
 			}
-			added[f.Sha256], used = true, used+f.Size
+			added[f.Sha256] = true
+			boardBytes += f.Size
 		}
 	}
 	limit := cmp.Or(x.Settings().GetMaxItemAttachmentBytes(), boardpb.DefaultItemAttachmentBytes)
-	if total > limit && !filelist.Same(w.files, w.hadFiles) {
-		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: w.key, Field: fieldItemBytes, Got: total, Limit: limit}
+	if writeBytes > limit && !filelist.Same(w.files, w.hadFiles) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: w.key, Field: fieldItemBytes, Got: writeBytes, Limit: limit}
 	}
 	return nil
 }

@@ -118,7 +118,8 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if job == nil || l.State == held || l.Cancelled {
 		return nil
 	}
-	afresh, keptWork := hint.New("{retry-afresh $key}", l.Key), job.KeptWork
+	afresh := hint.New("{retry-afresh $key}", l.Key)
+	keptWork := job.KeptWork // names the last step or child that the next run keeps, although it was made without those results
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		wentOnWithoutResults := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
 		isParkedOrRetried := l.State == parked || w.JobRetried
@@ -126,7 +127,7 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			return true
 		}
 		beginsAgain := w.Mended && leaseinfo.MayBeginAnew(w)
-		// If the job has gone on from such a wait before, its work up to its newest step or child stays.
+		// GoneOnAt is set if the job has continued after this wait failed. The wait begins again, but all work since then stays.
 		if beginsAgain && w.GoneOnAt > 0 {
 			keptWork = job.NewestWork
 		}
@@ -169,9 +170,10 @@ func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
 // whyFamily makes the rows about an item's children, and about the jobs that have the item as a child or wait for it.
 func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	children, unfinished, failed := 0, 0, 0
-	b.AwaitedItems(l.Key, "", "", func(mark *boardpb.Awaited) bool {
+	const childrenWait = "" // the wait without a name lists the job's children
+	b.AwaitedItems(l.Key, childrenWait, "", func(a *boardpb.Awaited) bool {
 		children++
-		if child := b.Lease(mark.Item); child.Pending() {
+		if child := b.Lease(a.Item); child.Pending() {
 			unfinished++
 		} else if child.GetState() == parked {
 			failed++
@@ -216,7 +218,8 @@ func stillAwaited(b *state.Board, l *boardpb.Lease, limit int) (keys []string) {
 	scanned := 0
 	b.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
 		scanned++
-		if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && b.Scope().Reaches(a.Item) {
+		hasNotEnded := a.Status == boardpb.Awaited_STATUS_UNSPECIFIED
+		if hasNotEnded && b.Scope().Reaches(a.Item) {
 			keys = append(keys, a.Item)
 		}
 		return len(keys) < limit && scanned < awaitedScan

@@ -28,7 +28,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	crew := attempts.Crew{Board: b}
 	// No running worker takes items with this key, or none has a disk that can hold the item's files.
 	unserved := !crew.Serves(l.Key) || strandedTest(b)(l)
-	// Do not report that if a claim waits for the item, or if somebody who is not a known worker may take it next.
+	// Report that only if no claim waits for the item, and nobody but the known workers is likely to take it next.
 	if unserved && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
 		if leaseinfo.IsAssignedChild(l) {
 			return []WhyRow{{What: "unserved", About: "no worker of that name serves it, which is fine if a person is to answer"}}
@@ -60,7 +60,8 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow {
 	// WaitOf asks whether this would be the item's last attempt. Only a claim knows the limit on attempts, so assume that it
 	// would.
-	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); {
+	const isLastAttempt = true
+	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, isLastAttempt); {
 	// A worker that is shutting down gets no row.
 	case h.Draining:
 	case h.RestsMs > 0:

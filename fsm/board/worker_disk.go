@@ -95,6 +95,7 @@ func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boa
 	}
 	p, spaces, _ := itemPattern(b, pattern)
 	isStranded := strandedTest(b)
+	// count counts l if a stranded item, cause, holds it up. cause may be l itself.
 	count := func(l, cause *boardpb.Lease) {
 		if cause != nil && leaseinfo.IsWorkFor(l, principal) {
 			n++
@@ -109,7 +110,7 @@ func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boa
 		}
 		return strings.HasPrefix(key, p.Prefix())
 	})
-	mayBlock := false
+	mayBlock := false // the pattern's namespaces have blocked items, and some item of the board is stranded
 	if slices.ContainsFunc(spaces, func(s *state.Space) bool { return b.Counts()[s.Number].Blocked > 0 }) {
 		b.ItemsLeftToOtherDisks("", func(_ string, l *boardpb.Lease) bool { // a prerequisite may lie outside the pattern
 			mayBlock = isStranded(l)
@@ -119,11 +120,14 @@ func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boa
 	if !mayBlock {
 		return n, example
 	}
-	stuck, behind := newStuckFinder(b), newStuckFinder(b)
-	behind.also = isStranded
+	// Both finders return the item that holds a blocked item up, but only the second takes a stranded item for such a cause. So
+	// if only the second finds one, the blocked item waits for a stranded item.
+	stuck := newStuckFinder(b)
+	stuckOrStranded := newStuckFinder(b)
+	stuckOrStranded.also = isStranded
 	b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED }, func(l *boardpb.Lease) bool {
 		if stuck.cause(l) == nil {
-			count(l, behind.cause(l))
+			count(l, stuckOrStranded.cause(l))
 		}
 		return true
 	})

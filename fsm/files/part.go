@@ -42,18 +42,17 @@ func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {
 	}
 	lineOf := func(at int) uint32 { return min(uint32(strings.Count(f.Text[:at], "\n")+1), r.File.Lines) }
 	start, end, changed := x.ChangedSince(f, state.SeenVersion(x.FileSeen(loop), f.Number))
-	// The loop has yet to see the lines from..to. This view shows the lines first..last.
-	from, to := max(lineOf(start), x.SeenThrough(f)+1), lineOf(max(start, end-1))
-	first, last := r.File.FromLine, r.File.FromLine+uint32(countLines(string(r.Value)))-1
+	unseenFrom, unseenTo := max(lineOf(start), x.SeenThrough(f)+1), lineOf(max(start, end-1))
+	shownFrom, shownTo := r.File.FromLine, r.File.FromLine+uint32(countLines(string(r.Value)))-1
 	switch {
-	case !changed, first <= from && last >= to:
+	case !changed, shownFrom <= unseenFrom && shownTo >= unseenTo: // no unseen line is left
 		x.SeesFile(f)
 		return
-	case first <= from && last >= from:
-		x.SeesFileThrough(f, last)
-		from = last + 1
+	case shownFrom <= unseenFrom && shownTo >= unseenFrom: // the view covers the first of the unseen lines
+		x.SeesFileThrough(f, shownTo)
+		unseenFrom = shownTo + 1
 	}
-	r.File.UnseenFrom, r.File.UnseenTo = from, to
+	r.File.UnseenFrom, r.File.UnseenTo = unseenFrom, unseenTo
 }
 
 // mustBeAt refuses a write that expects a version other than the file's. Version 0 means that the file must not exist. Agents

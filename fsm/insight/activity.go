@@ -84,7 +84,7 @@ func (a *Activity) readEvents(items selection, d *depth) {
 		}
 		return true
 	})
-	a.stepAt(a.FromMs+1, d)
+	a.stepAt(a.FromMs+1, d) // appends the empty points between the oldest event and the start of the window
 }
 
 // stepAt returns the point whose step contains wallMs, and appends older points until there is one. If a clock was set back,

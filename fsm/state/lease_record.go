@@ -119,13 +119,15 @@ func (x *Txn) LeaseBefore(key string) *boardpb.Lease {
 		clear(u.list)
 		u.list = u.list[:0]
 	}
-	*place, u.list = uint8(len(u.list)), append(u.list, unpackedLease{p, l})
+	*place = uint8(len(u.list))
+	u.list = append(u.list, unpackedLease{p, l})
 	return l
 }
 
 // storeLease makes l the next state of a lease record, or drops the record if l is nil.
 func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
-	b, e, was := x.b, &x.s.enc, x.b.storedLease(key)
+	b, e := x.b, &x.s.enc
+	was := b.storedLease(key)
 	// No earlier state is kept if the record is new, is dropped, or was dropped and made again in this Txn.
 	if was.now == nil || begunAnew(was.now, l) {
 		was.eachReplacement(func(by uint64) { b.old.Delete(replaced{by, ofLease, b.keyRef(key)}) })
@@ -138,34 +140,37 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 	}
 	before := leaseStates(was, b.name)
 	next := before
+	// A short list of earlier states is changed in a scratch array, which saves an allocation. putLease copies it out.
 	if len(next.past.versions) < len(x.shortPast) {
 		next.past.versions = append(x.shortPast[:0], next.past.versions...)
 		defer clear(x.shortPast[:])
 	}
 	// The record can fold if l will be its third state.
-	folds := mayFold(l) && len(before.past.versions) == 1 && before.now.Rev != l.Rev
+	triesFold := mayFold(l) && len(before.past.versions) == 1 && before.now.Rev != l.Rev
 	// succeed makes its last argument the present state. Packing l would be wasted if the record then folds, so a bare header
 	// stands in for l.
-	if folds {
+	if triesFold {
 		x.doneHeader = leaseHeader(l, e.lease(b.name, l))
 		succeed(x, stateOf{ofLease, key}, &next, before.now, &x.doneHeader)
 	} else {
 		succeed(x, stateOf{ofLease, key}, &next, before.now, e.repackLease(b.name, l, before.now))
 	}
 	followStates(b, stateOf{ofLease, key}, &before, &next)
-	if folds && len(next.past.versions) == foldedStates-1 {
+	folded := false
+	if triesFold && len(next.past.versions) == foldedStates-1 {
 		if all := e.fold(next.past.versions, x.LeaseBefore(key), l, next.sum()); all != nil {
-			next, folds = leaseRecord{now: all}, false
+			next = leaseRecord{now: all}
+			folded = true
 		}
 	}
-	if folds {
+	if triesFold && !folded {
 		// The record did not fold after all, so the bare header must give way to the whole state.
 		next.now = e.packLease(b.name, l)
 	}
 	b.putLease(at, key, next)
 }
 
-// loadLease adds states of one lease, oldest first.
+// loadLease adds the states of one lease from a snapshot, oldest first. It returns the sum of their digests.
 func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
 	// The record exists already only if the file is forged: in a real snapshot, all states of one lease come in a row.
 	was := b.storedLease(key)
@@ -180,7 +185,8 @@ func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePee
 		if rec.now != nil {
 			rec.past.push(rec.now)
 		}
-		rec.now, sum = p, sum.plus(p.sum)
+		rec.now = p
+		sum = sum.plus(p.sum)
 	}
 	l := peek.of(rec.now)
 	s.rememberLease(b, l)
@@ -192,6 +198,7 @@ func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePee
 		}
 	}
 	b.putLease(0, key, rec)
+	// Add the record to the board's totals and memory accounts.
 	stored := b.storedLease(key)
 	b.unindexed += historyMemory*stored.earlier() + surplusOfLease(stored, l)
 	b.leasesExempt += exemptOfLease(stored, l)

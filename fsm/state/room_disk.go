@@ -18,8 +18,8 @@ func SafeDiskBudget(n *boardpb.Node) uint64 {
 // DiskBudgetOf derives the disk budget from the cluster's record. In the result, Smallest is the member whose volume holds the
 // least. If there is no disk budget, Bytes is 0, and Smallest is nil or a member that has reported its memory but no volume.
 //
-// A new member that has reported neither size changes nothing. If such members have replaced all others, the volumes of the
-// removed members still decide.
+// A new member that has reported neither its memory nor its volume changes nothing. If such members have replaced all others,
+// the volumes of the removed members still decide.
 func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	b := Budget{Source: boardpb.BudgetFromNone}
 	if c.Level < Level6 {
@@ -43,7 +43,7 @@ func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	case b.Smallest == nil: // no member has reported a volume, so there is no disk budget
 	case c.DiskBudgetBytes > 0:
 		b.Bytes, b.Source = c.DiskBudgetBytes, boardpb.BudgetFromOperator
-	case safe < memory:
+	case safe < memory: // a derived disk budget is never below the memory budget
 		b.Bytes, b.Source = memory, boardpb.BudgetFromMemory
 	default:
 		b.Bytes, b.Source = min(safe, MaxMemoryBudget), boardpb.BudgetFromVolume

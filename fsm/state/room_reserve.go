@@ -6,11 +6,14 @@ import boardpb "raftboard/fsm/pb"
 // what counts against it, and how far a restore may go.
 //
 // A cluster at its budget still accepts claims, failures, deletes and new loops (the sessions of clients), and these can carry it
-// beyond any ceiling. From feature level 4 on, the records that it never refuses are exempt, which means that they do not count
-// against the reserve. These are the last states of leases, done items that were retried, deletes, loops, remembered answers, and
-// the newest events. Otherwise failed attempts would leave no room for results, and a cluster could hold more than a cluster of
-// the same size can restore. The exemption allows no larger state than the lower levels do, because there the cluster would have
-// accepted the same records if the results had come first.
+// beyond any ceiling. If they counted against the reserve, failed attempts would leave no room for results, and a cluster could
+// hold more than a cluster of the same size can restore.
+//
+// So from feature level 4 on, the records that a cluster never refuses are "exempt": they do not count against the reserve. They
+// are the last states of leases, done items that were retried, deletes, loops, remembered answers, and the newest events.
+//
+// The exemption does not raise the largest possible state. A cluster at a lower level reaches the same size if it gets the
+// results first and those records afterwards.
 //
 // At the budget, histories stop growing: a feed gets no more events than it has, the history of files gets no larger, and a lease
 // that changes keeps only two earlier states.
@@ -28,11 +31,12 @@ const (
 // exemptOfLease is how much of its price a lease can have gained while the cluster was at its budget.
 // l is its newest state, or nil.
 func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
+	earlierStates := min(rec.earlier(), statesAtBudget) // at the budget, a lease keeps no more than statesAtBudget
 	exempt := retryMemory*min(retriedStates(rec, l), 1+statesAtBudget) + replacedListsMemory(rec, l, statesAtBudget) + lineageMemory(l) +
-		stepNamesMemory(l, min(rec.earlier(), statesAtBudget)) + roundsMemory(l, min(rec.earlier(), statesAtBudget))
-	// The states of a done item are not exempt, because finishMemory was set aside for them when the item was posted.
+		stepNamesMemory(l, earlierStates) + roundsMemory(l, earlierStates)
+	// The earlier states are exempt too, except those of a done item: finishMemory was set aside for them when the item was posted.
 	if l != nil && (!isDone(l) || !l.Posted) {
-		exempt += stateMemory * min(rec.earlier(), statesAtBudget)
+		exempt += stateMemory * earlierStates
 		if l.Posted && l.Retried.GetRev() > 0 { // it was done, and was sent back
 			exempt += finishMemory
 		}
@@ -44,13 +48,15 @@ func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
 // price, except for that of one short event for each event beyond the first eventsAtBudget.
 func exemptOfFeed(log *eventLog) uint64 {
 	price := eventMemory*log.len() + allocated(log.bytes)
-	return price - min(price, shortEventMemory*(log.len()-min(log.len(), eventsAtBudget)))
+	eventsBeyond := log.len() - min(log.len(), eventsAtBudget)
+	return price - min(price, shortEventMemory*eventsBeyond)
 }
 
 // pricedExempt is the part of a board's price that is exempt from the reserve.
 func (b *board) pricedExempt() uint64 {
 	keys := uint64(entryTable.on(b).len())
-	return uint64(b.bookkeepingMemory()+b.leasesExempt) + tombstoneMemory*(keys-min(keys, b.head.keys)) + exemptOfFeed(&b.changes) + exemptOfFeed(&b.notes)
+	deletedKeys := keys - min(keys, b.head.keys)
+	return uint64(b.bookkeepingMemory()+b.leasesExempt) + tombstoneMemory*deletedKeys + exemptOfFeed(&b.changes) + exemptOfFeed(&b.notes)
 }
 
 // load is how far a cluster has gone into one of its budgets.
@@ -110,7 +116,8 @@ func (s *State) restoreAllows(total share) error {
 // uploadFits refuses the next part p of a restore's upload, if the budgets and their reserves have no room for it. last is the
 // part before it. carry is what the cluster would keep beside p in order to decode the part after it.
 func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
-	total, bookkeeping := s.share, min(p.BookkeepingBytes, BudgetOf(s.cluster).Bytes)
+	total := s.share
+	bookkeeping := min(p.BookkeepingBytes, BudgetOf(s.cluster).Bytes)
 	total.memory += s.uploadMemory(p, carry) - s.uploadMemory(last, s.boards[ClusterBoard].carry())
 	total.exempt += bookkeeping
 	total.disk += uploadBytes(p) - uploadBytes(last)

@@ -99,23 +99,31 @@ func (c calendar) next(after int64) int64 {
 	return never
 }
 
-// between counts whole days and hours at once, since a year has half a million minutes.
+// between counts whole days and hours at once, since a year has half a million minutes. It moves after forward to the last due
+// time that it has counted.
 func (c calendar) between(after, through int64) (count uint64, newest int64) {
-	hours, minutes := c.spec.Hour&allHours, c.spec.Minute&allMinutes
-	perHour, lastMinuteMs := uint64(bits.OnesCount64(minutes)), int64(bits.Len64(minutes)-1)*60_000
+	hours, minutes := c.spec.Hour&allHours, c.spec.Minute&allMinutes // one bit for each hour or minute that matches
+	perHour := uint64(bits.OnesCount64(minutes))
+	perDay := perHour * uint64(bits.OnesCount64(hours))
+	lastInHourMs := int64(bits.Len64(minutes)-1) * 60_000 // from the start of an hour to its last due time
+	lastInDayMs := int64(bits.Len64(hours)-1)*hourMs + lastInHourMs
 	for t := c.next(after); t <= through; t = c.next(after) {
 		start, end := c.period(t)
-		// whole finds the day or hour of t, and tells whether all of it counts and lies clear of a change of the clocks.
+		// whole returns the start of the day or hour of t, and whether all of that day or hour can be counted at once. For that, it
+		// must lie between after and through, and within the period, more than three hours past the last change of the clocks.
 		whole := func(unit int64) (int64, bool) {
 			begins := t - (t+c.offsetMs(t))%unit
 			return begins, begins > max(after, start+3*hourMs) && begins+unit <= min(through, end)
 		}
 		if day, ok := whole(dayMs); ok {
-			count, after = count+perHour*uint64(bits.OnesCount64(hours)), day+int64(bits.Len64(hours)-1)*hourMs+lastMinuteMs
+			count += perDay
+			after = day + lastInDayMs
 		} else if hour, ok := whole(hourMs); ok {
-			count, after = count+perHour, hour+lastMinuteMs
+			count += perHour
+			after = hour + lastInHourMs
 		} else {
-			count, after = count+1, t
+			count++
+			after = t
 		}
 	}
 	return count, after

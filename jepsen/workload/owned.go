@@ -15,7 +15,8 @@ const perOwnedList = 3 * state.DefaultHistoryVersions
 // useOwnedLists moves the client to lists in an owned namespace. It fills the first list past the
 // number of versions that a key keeps, so that even a short run shows whether items are dropped.
 func (w *appender) useOwnedLists(ctx context.Context) {
-	w.owner, w.lists = w.name, newSerials(1, perOwnedList)
+	w.owner = w.name
+	w.lists = newSerials(1, perOwnedList) // one list at a time, so its index below is 0
 	var group sync.WaitGroup
 	for n := range state.DefaultHistoryVersions + 1 {
 		setup := &appender{env: w.env, name: history.Setup, b: w.b, writes: n}

@@ -34,7 +34,7 @@ export function asChildIfAsking<Options extends AskOption & ChildOption>(options
   return { ...options, child: true };
 }
 
-/** The members that mark a post as one of children. They name the enclosing step, because later runs skip a post inside a stored step. */
+/** The members that mark posted items as children. They name the enclosing step, because later runs skip a post inside a stored step. */
 export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
 
 /** The name is a hash of the item and its step, and the number of equal calls so far. A later attempt arrives at the same names. */
@@ -44,9 +44,12 @@ export function nameCall(session: Session, lease: string, item: Answer): string 
   // A delay, the tickets of files and the order of a list may differ from one attempt to the next.
   const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]).sort();
   const lists = { attachments, needs: [...(item.needs ?? [])].sort(), after: [...(item.after ?? [])].sort() };
-  const hash = sha256(encode(sorted(decode(encode(["ts", step, { ...item, ...lists, delay_ms: undefined }])))));
+  // The round trip through JSON leaves only plain values, whose members can be sorted.
+  const call = decode(encode(["ts", step, { ...item, ...lists, delay_ms: undefined }]));
+  const hash = sha256(encode(sorted(call)));
   const counts = repeats.get(lease) ?? new Map<string, number>();
   let count = (counts.get(hash) ?? 0) + 1;
+  // Several processes may share an inherited lease, so skip the numbers that the others have taken.
   while (isInherited && !reserve(session, `post-${sha256(lease + hash)}-${count}`)) count++;
   repeats.set(lease, counts.set(hash, count));
   return `${hash}-${count}`;

@@ -27,6 +27,7 @@ func Add(x *state.Txn, o *boardpb.AddCounts) *boardpb.Result {
 	if refusal := Store(x, report); refusal != nil {
 		return refusal
 	}
+	// Remember which part of the totals was added. An attempt that is too old for its item's list keeps that in its own record.
 	if log := proto.CloneOf(ownUnlisted(x, o.Key, o.Generation)); log != nil {
 		log.Unlisted.Added = plus(log.Unlisted.Added, o.Counts)
 		x.PutAttemptLog(log)

@@ -26,7 +26,7 @@ func (g *guess) curl() string {
 			return ""
 		case indexOf(in.path, v.name) >= 0:
 			path = strings.Replace(path, "{"+v.name+"}", escapeInURL(g.shown(v.name, v.text)), 1)
-		case member >= 0 && g.find(v.name).text != v.text: // the path and the body disagree
+		case member >= 0 && g.find(v.name).text != v.text: // the field was given twice with different texts, as in path and body
 			return ""
 		case member >= 0 && g.find(v.name) != &g.given[i]: // the field was given twice with the same text, so skip the repeat
 		case member >= 0:

@@ -22,7 +22,8 @@ type Report struct {
 // SendReports stores reports in one commit, and returns an answer for each. logsOff says that the board
 // is set to store no output.
 func SendReports(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
-	attempts, err := placeLogs(ctx, b, reports, false)
+	const ending = false
+	attempts, err := placeLogs(ctx, b, reports, ending)
 	if err != nil {
 		return nil, false, err
 	}
@@ -44,7 +45,8 @@ func SendReports(ctx context.Context, b *client.Board, reports []Report) (result
 // LastReports prepares the reports that travel with the command that ends their leases (see
 // caller.WithReport). If one command cannot carry them all, it sends the first ones ahead.
 func LastReports(ctx context.Context, b *client.Board, reports []Report) (*boardpb.Report, error) {
-	attempts, err := placeLogs(ctx, b, reports, true)
+	const ending = true
+	attempts, err := placeLogs(ctx, b, reports, ending)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +59,8 @@ func LastReports(ctx context.Context, b *client.Board, reports []Report) (*board
 			}
 			last, size = &boardpb.Report{}, 0
 		}
-		last.Attempts, size = append(last.Attempts, a), size+more
+		last.Attempts = append(last.Attempts, a)
+		size += more
 	}
 	return last, nil
 }
@@ -79,15 +82,17 @@ func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bo
 		if seen[id] && !ending { // both would get the same offset and the same answer
 			return nil, badRequest("reports", "two reports name the same lease of "+id.Key, "join them into one")
 		}
-		attempts[i], seen[id] = r.News, true
+		attempts[i] = r.News
+		seen[id] = true
 	}
 	return attempts, sideBySide(len(reports), func(i int) error {
 		err := reports[i].placeLog(ctx, b, ending)
 		for j, piece := range attempts[i].Output {
-			attempts[i].Output[j] = logtail.From(piece, max(logtail.End(piece), boardpb.LogTailBytes)-boardpb.LogTailBytes)
+			tailStart := max(logtail.End(piece), boardpb.LogTailBytes) - boardpb.LogTailBytes
+			attempts[i].Output[j] = logtail.From(piece, tailStart)
 		}
-		// A refused report must not stop a lease from ending. The board itself refuses the report of a
-		// removed item.
+		// Two errors are ignored. A final refusal must not stop a lease from ending. And if the item was
+		// removed, the board will refuse its report later, without failing the other reports.
 		if ending && final(err) || errors.Is(err, client.ErrNotFound) {
 			return nil
 		}

@@ -118,8 +118,9 @@ func (a *Agent) write(ctx context.Context, send func(context.Context, writer) er
 			opened = true
 			return send(keyed, loop)
 		})
-		// Go on without a loop only if the board is closed, or if the caller may not open one.
-		if !errors.Is(err, client.ErrStopping) && (opened || !errors.Is(err, client.ErrForbidden)) {
+		boardIsClosed := errors.Is(err, client.ErrStopping)
+		mayNotOpenLoop := !opened && errors.Is(err, client.ErrForbidden)
+		if !boardIsClosed && !mayNotOpenLoop {
 			return err
 		}
 	}
@@ -149,11 +150,16 @@ const keptAlive = "renewed for you while this session lasts"
 
 // keeps reports whether the keeper renews the leases of a loop. If so, showing the time that is left would mislead the
 // model.
-func (a *Agent) keeps(ctx context.Context, loop string) (kept bool) {
-	return a.Keeper != nil && a.inLoop(ctx, func(own *client.Loop) error {
-		kept = own.ID() == loop
+func (a *Agent) keeps(ctx context.Context, loop string) bool {
+	if a.Keeper == nil {
+		return false
+	}
+	isOwnLoop := false
+	err := a.inLoop(ctx, func(own *client.Loop) error {
+		isOwnLoop = own.ID() == loop
 		return nil
-	}) == nil && kept
+	})
+	return err == nil && isOwnLoop
 }
 
 // lasts says how long a lease lasts that was just renewed. Its text follows the words "The lease".

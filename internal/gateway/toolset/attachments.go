@@ -85,9 +85,11 @@ func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, 
 	ctx, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
 	ref, size := row.Ref, int64(file.Size)
-	wanted := min(cmp.Or(in.ToByte, size), size)
-	limit := min(cmp.Or(in.LimitBytes, pageBytes), modeltext.MaxAnswer, wanted-in.FromByte)
-	offset := max(0, in.FromByte-longestChar) &^ 1 // UTF-16 comes in pairs of bytes
+	end := min(cmp.Or(in.ToByte, size), size)
+	limit := min(cmp.Or(in.LimitBytes, pageBytes), modeltext.MaxAnswer, end-in.FromByte)
+	// Either end of the range may fall inside a character, so the download has a margin on both sides. It begins at an even
+	// offset, because UTF-16 comes in pairs of bytes.
+	offset := max(0, in.FromByte-longestChar) &^ 1
 	page := new(bytes.Buffer)
 	_, err := b.DownloadRange(ctx, ref, file.Name, offset, max(limit+3*longestChar, sniffBytes), page)
 	head := page
@@ -104,9 +106,11 @@ func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, 
 			"If a worker started you, open it below $RAFTBOARD_IN with another tool. Otherwise ask your user to download it, "+
 			"or call bb_send to ask its writer for text in UTF-8", size, problem)}, nil
 	}
+	// start is the index in page of the first character to show. A byte order mark is not shown.
 	start := enc.charStart(page.Bytes(), int(max(in.FromByte, enc.markBytes)-offset))
-	return &client.Observation{Outcome: "ok", Ref: ref, Text: modeltext.Shrink(int(limit), 1, func(limit int) string {
-		content, used, name := enc.decode(page.Bytes()[start:], int(in.FromByte-offset)+limit-start)
+	render := func(limit int) string {
+		stop := int(in.FromByte-offset) + limit // an index in page, like start
+		content, used, name := enc.decode(page.Bytes()[start:], stop-start)
 		from, to := offset+int64(start), offset+int64(start+used)
 		text := fmt.Sprintf("Bytes %d to %d of %d of this file of %s, read as %s:\n%s", from, to, size, ref, name, modeltext.FenceFile(content))
 		if row.Mark != nil {
@@ -116,7 +120,9 @@ func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, 
 			text += fmt.Sprintf("\nTo read on, call bb_read with key %s, the same file and from_byte %d", ref, to)
 		}
 		return text
-	})}, nil
+	}
+	// Shrink lowers the limit, down to one byte, until the text fits into an answer.
+	return &client.Observation{Outcome: "ok", Ref: ref, Text: modeltext.Shrink(int(limit), 1, render)}, nil
 }
 
 // listFiles is a page of the files of a version, which are one to a line.

@@ -20,12 +20,12 @@ const lookEvery = 3 * time.Second
 
 // Options are those of [For]. The zero value waits in silence until the context ends.
 type Options struct {
-	Since        uint64         // a revision at which the key had the caller's item; 0 means the item that it has now
+	Since        uint64         // a revision at which the caller's item was under the key; 0 means the key's present item
 	Limit        *time.Duration // ends the wait with the outcome timeout, whose Rev is the Since of the next wait
-	InJob        bool           // the caller holds a worker's slot
+	InJob        bool           // the caller is a job, so its wait keeps a worker's slot from running other jobs
 	FailInOutage bool           // the caller would rather ask another node
 
-	// Waiting is called once for each kind of reason why the item does not start, after a few seconds. Field names the kind.
+	// Waiting is called once for each kind of reason why the item does not start, after a few seconds. The result's Field names the kind.
 	Waiting func(*boardpb.Result)
 }
 
@@ -52,18 +52,20 @@ type waiter struct {
 	opts  Options
 	began time.Time
 
-	history   history
+	history   history // the events of the key, which show whether it still has the caller's item
 	helpers   sync.WaitGroup
 	messages  chan client.Message  // of the watch; nil until it starts
 	heard     bool                 // the watch has sent something
-	hindrance chan *boardpb.Result // nil unless a helper is finding it
-	said      map[string]bool
+	hindrance chan *boardpb.Result // delivers the reason why the item has not ended; nil unless a helper is finding it
+	said      map[string]bool      // the kinds of hindrance that Options.Waiting has been told
 }
 
 func (w *waiter) run(ctx context.Context) (*wirepb.ItemResult, error) {
 	for {
 		isLast := w.timeToNextLook() <= 0
-		w.startWatch(ctx) // beside the first read, if Since says where to start
+		// A watch needs a revision to start from. If Since gives one, the watch starts here, beside the first read. Otherwise the
+		// first read gives one, and the watch starts in the default case below.
+		w.startWatch(ctx)
 		item, err := w.look(ctx, isLast)
 		switch {
 		case err != nil && !w.outlasts(err):
@@ -107,7 +109,8 @@ func (w *waiter) outlasts(err error) bool {
 	return false
 }
 
-// look reads the item, which is nil if the key has none. If the wait ends here, it also learns whether the caller's item was removed.
+// look reads the item, which is nil if the key has none. The caller's item may have been removed, and another posted under its key.
+// So if the item has ended or this is the last look, look also brings w.history up to date, which shows such a removal.
 func (w *waiter) look(ctx context.Context, isLast bool) (item *wirepb.ItemResult, err error) {
 	query := &wirepb.ResultsQuery{Pattern: w.key, Keys: []string{w.key}, Unfinished: true}
 	page, read, err := w.board.ResultsPage(ctx, query, client.ReadOptions{})

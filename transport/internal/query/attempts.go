@@ -34,7 +34,8 @@ func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *boa
 }
 
 func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *wirepb.AttemptRow {
-	own, log := a.Log, outputOf(b, actor, a)
+	own := a.Log
+	log := outputOf(b, actor, a) // the same as own, unless the attempt shares the log of a batch
 	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
 		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Stopped: leaseinfo.WasStopped(a.Grant), Counts: a.Counts, SharesKey: own.SharesKey,
 		Progress: oneLine([]byte(cmp.Or(own.Progress, log.GetProgress())), boardpb.MaxProgressBytes), ProgressWallMs: cmp.Or(own.ProgressWallMs, log.GetProgressWallMs()),
@@ -55,8 +56,10 @@ func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *w
 // runningRow describes the running attempt at a held item. It is nil for anything else. It is also nil if the board has neither
 // the holder's process nor a log of the attempt, because the row would then add nothing to the lease.
 func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.AttemptRow {
-	if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || state.IsLock(l.Key) ||
-		b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
+	if l.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || state.IsLock(l.Key) {
+		return nil
+	}
+	if b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
 		return nil
 	}
 	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])

@@ -62,10 +62,13 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	job := b.JobWait(l.GetKey(), "")
 	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input),
 		KeptWork: job.GetKeptWork(), DoubtfulWait: job.GetDoubtfulWait()}
-	isAboutWaits := notes.ForOwnPoster || notes.KeptWork != "" || notes.DoubtfulWait != ""
-	if cause, deleted := deletedCause(b, input); deleted {
+	cause, isCauseDeleted := deletedCause(b, input)
+	if isCauseDeleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
-	} else if count == 0 && notes.Gaps == nil && !isAboutWaits {
+	}
+	isAboutWaits := notes.ForOwnPoster || notes.KeptWork != "" || notes.DoubtfulWait != ""
+	isAboutInput := count > 0 || notes.Gaps != nil || isCauseDeleted
+	if !isAboutInput && !isAboutWaits {
 		return nil
 	}
 	named := min(count, inputMarksNamed)
@@ -98,9 +101,11 @@ func gapsWithFeeders(b *state.Board, l *boardpb.Lease) *boardpb.InputGaps {
 		p, _ := state.ParsePattern(entry)
 		fed = append(fed, p)
 	})
-	// CountFeeders counts as Later the feeders that were posted from a given position on. With 0, those are all but the parked
-	// ones.
-	n, gaps := board.CountFeeders(b, 0, l.GetKey(), fed...), lineage.Gaps(l)
+	// CountFeeders counts as Later the feeders that were posted from a given position on. From the first position on, those are all
+	// but the parked ones.
+	const firstPosition = 0
+	n := board.CountFeeders(b, firstPosition, l.GetKey(), fed...)
+	gaps := lineage.Gaps(l)
 	if n.Later+n.Parked > 0 {
 		gaps = cmp.Or(proto.CloneOf(gaps), &boardpb.InputGaps{})
 		gaps.Feeders = n.Later + n.Parked
@@ -131,14 +136,16 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 		own = append(own, p.PartialRefs...)
 	}
 	for i, ref := range own {
-		// Skip repeats, and a result that was sent back for another try. The claim already says that it was, and the job replaces
-		// it.
-		if !slices.Contains(own[:i], ref) && ref != l.Retried.GetResultRef() {
-			visit(ref)
+		// Skip repeats. Also skip a result that was sent back for another try: the claim reports that already, and the job will
+		// replace the result.
+		if slices.Contains(own[:i], ref) || ref == l.Retried.GetResultRef() {
+			continue
 		}
+		visit(ref)
 	}
 	for keys := donePrerequisites(b, l, ""); len(keys) > 0; keys = donePrerequisites(b, l, keys[len(keys)-1]) {
-		keys = keys[:min(len(keys), filesPageItems)] // beyond its first page, the list may lack keys
+		// Only the first filesPageItems keys are sure to have no gaps. The next pass reads on behind them.
+		keys = keys[:min(len(keys), filesPageItems)]
 		for _, key := range keys {
 			visit(b.Lease(key).ResultRef)
 		}

@@ -27,15 +27,18 @@ func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, ans
 		}
 		out.Lease, out.Review = lease, b.ItemReview(q.Key)
 	}
-	v, o := out.Review, out.Review.GetOffer()
-	// The offered result is left out unless the caller asks for it and may read it. Otherwise, if the review has files and the
-	// caller holds the item, the caller also gets the files' tickets. Those are the secrets that let it attach the files to the
-	// final result.
-	if o != nil && (!q.WithResult || !state.ScopeOf(b.Cluster(), actor).Reaches(cmp.Or(o.ResultsKey, q.Key))) {
-		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter,
-			Offer: &boardpb.Offer{Worker: o.Worker, ResultsKey: o.ResultsKey, Cites: o.Cites}}
-	} else if l := out.Lease; len(o.GetAttachments())+len(v.GetCarriedFiles()) > 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == state.Principal(actor) {
-		out.Review = proto.CloneOf(v) // the stored review must not get the tickets
+	review, offer := out.Review, out.Review.GetOffer()
+	// The offered result is left out unless the caller asks for it and may read it.
+	hidesResult := offer != nil && (!q.WithResult || !state.ScopeOf(b.Cluster(), actor).Reaches(cmp.Or(offer.ResultsKey, q.Key)))
+	hasFiles := len(offer.GetAttachments())+len(review.GetCarriedFiles()) > 0
+	switch {
+	case hidesResult:
+		out.Review = &boardpb.ItemReview{Key: review.Key, Generation: review.Generation, Notes: review.Notes,
+			RefundIfLost: review.RefundIfLost, CancelledAfter: review.CancelledAfter,
+			Offer: &boardpb.Offer{Worker: offer.Worker, ResultsKey: offer.ResultsKey, Cites: offer.Cites}}
+	case hasFiles && out.Lease.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && out.Lease.Owner == state.Principal(actor):
+		// The holder of the item also gets the files' tickets, the secrets that let it attach those files to the final result.
+		out.Review = proto.CloneOf(review) // the stored review must not get the tickets
 		for _, a := range slices.Concat(out.Review.Offer.GetAttachments(), out.Review.CarriedFiles) {
 			a.Ticket = b.StoredFile(a.Sha256).GetTicket()
 		}

@@ -36,8 +36,8 @@ var classes = func() (all [256]uint8) {
 // A splitter finds the words of texts, in lower case and without accents. For an identifier such as parseHeader, it emits each
 // part, and then all parts as one word. For a script without spaces, it emits each character and each pair of neighbours.
 type splitter struct {
-	wanted  *sieve                    // nil: all words
-	each    func(word []byte, at int) // at is where the word begins in the text; it must not keep the word
+	wanted  *sieve                    // rules out most words that cannot match the query; nil lets all pass
+	each    func(word []byte, at int) // must not keep word; at is where the word begins in the text
 	isQuery bool                      // a single character counts only if it has no neighbour
 	length  int                       // words so far, where an identifier counts as its parts
 
@@ -54,9 +54,10 @@ func (s *splitter) emit(word []byte, at int) {
 	}
 }
 
-// split calls each for the words of a text. It takes the text in windows (window.go), in which each bit of a mask stands for one
-// byte. It looks only at the words that pass the sieve, and at those with a capital, an underscore or a byte beyond ASCII after
-// their start, which may have several parts.
+// split calls s.each for the words of a text. It takes the text in windows of up to 64 bytes (window.go). Bit i of a mask stands for
+// byte i of the window: inWord marks the bytes of words, and special marks capitals, underscores and bytes beyond ASCII.
+//
+// split examines a word only if it passes the sieve, or has a special byte after its first. Such a word may have several parts.
 func (s *splitter) split(text []byte) {
 	for at := 0; at < len(text); {
 		w, size := s.windowAt(text[at:])
@@ -65,7 +66,7 @@ func (s *splitter) split(text []byte) {
 			size -= bits.LeadingZeros64(^inWord)
 			inWord &= 1<<size - 1
 		}
-		if size == 0 {
+		if size == 0 { // one word fills the whole window
 			at = s.splitRun(text, at)
 			continue
 		}
@@ -73,8 +74,9 @@ func (s *splitter) split(text []byte) {
 		s.length += bits.OnesCount64(starts)
 		// look has at least one bit in each word that must be examined. Each pass takes the first such word, and clears its bits.
 		for look := s.wanted.sift(w, starts) | special&inWord&^starts; look != 0; {
-			start := bits.Len64(starts&(look^(look-1))) - 1
-			word := inWord &^ (inWord + 1<<start) // the carry runs through the word's bits
+			throughLowest := look ^ (look - 1) // the lowest bit of look, and all bits below it
+			start := bits.Len64(starts&throughLowest) - 1
+			word := inWord &^ (inWord + 1<<start) // the addition's carry clears exactly the bits of this word
 			look &^= word
 			if special&word == 0 {
 				s.each(text[at+start:at+bits.Len64(word)], at+start)
@@ -89,7 +91,8 @@ func (s *splitter) split(text []byte) {
 
 // splitRun emits the words from start up to the next ASCII separator, and returns the offset of that separator.
 func (s *splitter) splitRun(text []byte, start int) (end int) {
-	first, rest := classes[text[start]], uint8(lower)
+	first := classes[text[start]]
+	rest := uint8(lower) // collects the classes of the other bytes; it stays lower if they are all small letters or digits
 	for end = start + 1; end < len(text) && classes[text[end]] != 0; end++ {
 		rest |= classes[text[end]]
 	}
@@ -115,7 +118,7 @@ func (s *splitter) endIdentifier(at int) {
 		return
 	}
 	s.folded = s.folded[:0]
-	from, parts := 0, 0
+	partStart, parts := 0, 0
 	for i, r := range s.letters {
 		if r >= utf8.RuneSelf {
 			s.folded = s.appendFolded(s.folded, r)
@@ -126,9 +129,10 @@ func (s *splitter) endIdentifier(at int) {
 		if !endsPart && !isSmallASCII(s.letters[i+1]) { // most letters are small, which saves the call
 			endsPart = beginsPart(s.letters, i+1)
 		}
-		if endsPart && len(s.folded) > from {
-			s.emit(s.folded[from:], at)
-			from, parts = len(s.folded), parts+1
+		if endsPart && len(s.folded) > partStart {
+			s.emit(s.folded[partStart:], at)
+			partStart = len(s.folded)
+			parts++
 		}
 	}
 	s.length += parts

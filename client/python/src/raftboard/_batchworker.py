@@ -127,7 +127,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
 
         If the queue limits how many items may run, the two slots would otherwise each get only a part of a batch.
         """
-        async with self._idle_wait:
+        async with self._idle_wait:  # The slot that waits for items holds this lock.
             pass
         await super()._acquire(claim)
 
@@ -151,8 +151,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
         """
         failed: dict[AsyncLease, Exception] = {}
         late_at = now() + (leases[0]._held.limit_at - now()) / 10  # A tenth of the time limit.
-        # For the next call, the items share one allowance of time to wait for the store, so the batch waits only once.
-        claimed, patience = len(leases), leases[0]._held.workspace.patience()
+        claimed = len(leases)
+        # `_end_without_job` may wait for the store. The items share one allowance for that, so the batch waits once.
+        patience = leases[0]._held.workspace.patience()
         for lease in leases:
             lease._held.workspace.shared_patience = patience
         leases = [lease for lease in leases if not await self._end_without_job(lease)]
@@ -167,7 +168,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
             except Exception as error:
                 lease._held.log_cause(error)
                 self._tell_of_disk(lease, error)
-                failed[lease], outage = error, error if isinstance(error, Unavailable) else None
+                failed[lease] = error
+                outage = error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
         # If the items that dropped out have taken too long, give the others back.
@@ -196,7 +198,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
-            outcomes, shared = [hold.steps.fatal or error for hold in holds], len(leases) > 1
+            outcomes = [hold.steps.fatal or error for hold in holds]
+            shared = len(leases) > 1
             if isinstance(error, StopWork) or (ends_worker(error) and postponement(error) is None):
                 fatal = error
         keep_log_for_failures(holds, outcomes)
@@ -249,8 +252,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     break  # Each further part would hold up the stop for a whole timeout.
         # These leases have ended as the joint requests asked.
         together = {ending.hold for ending in endings if ending.hold.ended == ending.how}
-        self._report([item for item in items if item[0]._held in together and item[0]._held.ended == "failed"], shared)
-        rest = [item for item in items if item[0]._held not in together and item[0]._held not in errors]
+        ended = [(lease, outcome) for lease, outcome in items if lease._held in together]
+        self._report([(lease, outcome) for lease, outcome in ended if lease._held.ended == "failed"], shared)
+        rest = [(lease, outcome) for lease, outcome in items if not (lease._held in together or lease._held in errors)]
         errors |= await self._finish_one_by_one(rest, shared)
         if errors:
             raise next(iter(errors.values()))

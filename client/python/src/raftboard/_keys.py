@@ -45,16 +45,15 @@ class KeyCalls(Client):
     async def keys(self, pattern: str = "**", *, at_rev: int | None = None) -> AsyncIterator[str]:
         """Iterate over the names of keys, all at one revision."""
         await self._run(warn_of_nested_keys(self._session, pattern))
-        async for row in self._rows(
-            get("keys", pattern=pattern, at_rev=at_rev, limit=1000), "keys", "cursor", "cursor"
-        ):
+        request = get("keys", pattern=pattern, at_rev=at_rev, limit=1000)
+        async for row in self._rows(request, "keys", link="cursor", parameter="cursor"):
             yield row["key"]
 
     async def entries(self, pattern: str, *, at_rev: int | None = None) -> AsyncIterator[Entry]:
         """Iterate over values, all at one revision. An append key gives each of its items."""
         await self._run(warn_of_nested_keys(self._session, pattern))
         request = get("keys", pattern=pattern, at_rev=at_rev, values=True, limit=1000)
-        async for row in self._rows(request, "keys", "cursor", "cursor"):
+        async for row in self._rows(request, "keys", link="cursor", parameter="cursor"):
             yield Entry.parse(row)
 
     async def history(self, key: str) -> AsyncIterator[Entry]:
@@ -120,7 +119,9 @@ class KeyCalls(Client):
             body = b'{"value":%b,"attachments":%b}' % (request.body, encode(files))
             request = replace(request, body=body, query=request.query | {"envelope": True})
         written = await self._write(request)
-        if warning := answer_of(written).get("warning"):  # Reading its json would count as a look at a refusal.
+        # Reading `written.json` would count as the caller's look at the result, and suppress the warning about an
+        # ignored refusal. `answer_of` does not.
+        if warning := answer_of(written).get("warning"):
             log.warning("%s", warning)
         return written
 

@@ -102,7 +102,7 @@ class PhaseCalls(Client):
         """
         deadline = now() + wait
         while True:
-            poll = wait and max(0.001, min(POLL_TIME, deadline - now()))
+            poll = wait and max(0.001, min(POLL_TIME, deadline - now()))  # Without `wait`, this is 0.
             answer = await self._send(replace(get(f"phases/{phase}", wait_ms=millis(poll)), wait=poll))
             if answer.get("outcome", "ok") == "ok":
                 if answer["status"] == "completed":

@@ -133,12 +133,14 @@ class RaftboardStore(BaseStore):
             best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
             if len(best) == op.limit:  # The hits fill the page, so the items that match no word are not needed.
                 return best
-            text = "" if hits is None else text
+            if hits is None:  # The node cannot rank, so the query is ignored from here on.
+                text = ""
         fields = {f"value.{path}": wanted for path, wanted in (op.filter or {}).items()}
         where = [_labels(op.namespace_prefix, "prefix"), fields]
         page = await _select(board, op, pattern, where, order=["namespace", "created_at"], text=text, member="value")
         if page is not None:
             return page
+        # The node cannot select. So download the items, and search only until the requested page has its scores.
         found = {entry.key: entry for entry in await _scan(board, pattern, where)}
         scores: dict[str, float] = {}
         offset, needed = 0, min(op.offset + op.limit, len(found))
@@ -149,7 +151,7 @@ class RaftboardStore(BaseStore):
         return [(found[key], scores.get(key)) for key in order[op.offset : op.offset + op.limit]]
 
     async def _put(self, board: AsyncBoard, key: str, op: PutOp, seen: int) -> None:
-        refused = None
+        refused = None  # The version that the last write expected, and the board's refusal of that write.
         while True:
             entry, version = await board._read(key)
             if not entry and op.value is None:
@@ -157,7 +159,8 @@ class RaftboardStore(BaseStore):
             if self._strict and seen != (version if entry else 0):
                 message = f"this store has not read the current value of {op.key!r} in {op.namespace}"
                 raise LostUpdate.make("conflict", message, "get the item, and apply your change again")
-            if refused and refused[0] == version:  # Nobody else wrote, so the conflict came from a hook.
+            # If nobody else has written since, one of the board's hooks refused the write, and would do so again.
+            if refused and refused[0] == version:
                 raise Error(refused[1])
             if op.value is None:
                 try:
@@ -265,6 +268,7 @@ def _has(value: Any, members: Object) -> bool:
 
 
 def _at(value: Any, path: str) -> Any:
+    """Follow a path such as "user.level" or "namespace.-1". A member named like the whole path wins."""
     if isinstance(value, list):
         value = {str(n): value[n] for n in range(-len(value), len(value))}
     if not isinstance(value, dict):

@@ -47,7 +47,8 @@ func (l layout) score() []int {
 
 // findLayout tries each delimiter and keeps the one that explains the start of the text best.
 func (r *reader) findLayout(text window, format Format) layout {
-	s, candidates := scanner{window: text, line: 1, quoting: r.opts.Quoting}, delimiters
+	s := scanner{window: text, line: 1, quoting: r.opts.Quoting}
+	candidates := delimiters
 	if format == TSV {
 		candidates = "\t"
 		// A file may be called TSV and have another delimiter. If the user has named columns, those names show which one is right.
@@ -57,7 +58,8 @@ func (r *reader) findLayout(text window, format Format) layout {
 	}
 	if m := sepLine.FindStringSubmatch(s.view()); m != nil {
 		s.skip(len(m[0]))
-		s.line, candidates = 2, m[1]
+		s.line = 2
+		candidates = m[1]
 	}
 	if r.opts.Delimiter != "" {
 		candidates = r.opts.Delimiter
@@ -67,8 +69,9 @@ func (r *reader) findLayout(text window, format Format) layout {
 	for i := range len(candidates) {
 		s.delimiter = candidates[i]
 		l := r.layoutWith(s)
-		// A lone column that nobody named is no evidence for a delimiter, and a delimiter that
-		// occurs only inside the cells must not turn the real header into a title.
+		// Unless it finds more of the required columns, a later delimiter is passed over in two cases. A lone column is no evidence
+		// for it. And if most records fit the best header so far, that header must not become a title: the new delimiter
+		// probably occurs only inside the cells.
 		isLoneColumn := width(l.header.cells) < 2
 		demotesHeader := len(l.titles) > len(best.titles) && 2*best.matching > best.sampled
 		findsNoMoreNames := i > 0 && l.named <= best.named
@@ -91,6 +94,7 @@ func (r *reader) layoutWith(s scanner) layout {
 	titles := 0
 	if r.opts.HeaderLine == 0 {
 		titles = countTitles(sample)
+		// The shape gives only a first guess. A record that has more of the required columns is a better header.
 		most := r.countNamed(sample[titles].cells)
 		for i, rec := range sample {
 			if n := r.countNamed(rec.cells); n > most {
@@ -144,6 +148,7 @@ func countTitles(sample []record) (titles int) {
 	widest := 0
 	for i, rec := range sample[:min(len(sample)-1, maxTitleRecords+1)] {
 		columns := width(rec.cells)
+		// rec is the header if the records above it look like titles, and most of those below it are as wide as rec.
 		if columns > widest && (widest == 1 || rec.afterBlank) {
 			below, asWide := sample[i+1:], 0
 			for _, row := range below {

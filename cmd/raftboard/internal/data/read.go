@@ -76,41 +76,25 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		return err
 	}
 	var toFetch []transfer.Version
-	var first error
-	shown := uint64(0)
 	view := getOutput{printer: a.console.Out}
 	view.Table = &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+SOURCE", "VALUE")}
 	keys = cli.AsPatterns(keys)
 	hasPattern := slices.ContainsFunc(keys, isPattern)
+	// miss keeps the first error for get to return, and prints each later one at once.
+	var firstMiss error
 	miss := func(err error) {
-		if first == nil {
-			first = err
+		if firstMiss == nil {
+			firstMiss = err
 		} else {
 			_, _ = fmt.Fprintln(a.console.SafeErr(), err) // an error, which --quiet does not silence
 		}
 	}
-	var matched []string
-	for _, key := range keys {
-		if !isPattern(key) {
-			matched = append(matched, key)
-			continue
-		}
-		items, rev, err := a.listPages(ctx, b, key, listFlags{limit: math.MaxInt32 / 4, sort: "key", atRev: f.atRev}, byKey)
-		if err != nil {
-			miss(err)
-		} else if len(items) == 0 && !f.watch {
-			miss(cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, a.console.Hint("{list} shows what is there")))
-		}
-		shown = cmp.Or(shown, rev)
-		for _, it := range items {
-			matched = append(matched, it.GetKey())
-		}
-	}
+	matched, firstRev := a.expandGetPatterns(ctx, b, keys, f, miss)
 	for _, key := range matched {
 		answer, read, err := a.getRef(ctx, b, key, f.atRev)
 		if err != nil {
-			// Stop after an interruption or if the cluster is unavailable.
 			miss(cli.Refused(err))
+			// Stop after an interruption or if the cluster is unavailable.
 			if ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
 				break // every further key would wait as long
 			}
@@ -124,10 +108,10 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			}
 		}
 		e := answer.GetEntry()
-		if shown == 0 {
+		if firstRev == 0 {
 			// --watch continues from the rev of the first read. A key that was read later may then show a version twice, but none is
 			// missed.
-			shown = read.Rev
+			firstRev = read.Rev
 		}
 		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
 			a.console.Suggest("1 of $count items: {history $key}", n, e.GetKey())
@@ -166,14 +150,38 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	if err := files.Fetch(ctx, toFetch...); err != nil {
 		miss(err)
 	}
-	if first != nil || !f.watch {
-		a.console.SayRev(shown)
-		return files.Finish(first)
+	if firstMiss != nil || !f.watch {
+		a.console.SayRev(firstRev)
+		return files.Finish(firstMiss)
 	}
-	return a.follow(ctx, b, keys, shown+1, f)
+	return a.follow(ctx, b, keys, firstRev+1, f)
 }
 
-// printValue serves --text and --raw.
+// expandGetPatterns replaces each pattern among keys by the keys that match it, and passes any error to miss. firstRev is the rev
+// of the first listing, or 0 if there was none.
+func (a *app) expandGetPatterns(ctx context.Context, b *client.Board, keys []string, f getFlags,
+	miss func(error)) (matched []string, firstRev uint64) {
+	const noLimit = math.MaxInt32 / 4 // small enough that the sums in listPages cannot overflow
+	for _, key := range keys {
+		if !isPattern(key) {
+			matched = append(matched, key)
+			continue
+		}
+		items, rev, err := a.listPages(ctx, b, key, listFlags{limit: noLimit, sort: "key", atRev: f.atRev}, byKey)
+		if err != nil {
+			miss(err)
+		} else if len(items) == 0 && !f.watch {
+			miss(cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, a.console.Hint("{list} shows what is there")))
+		}
+		firstRev = cmp.Or(firstRev, rev)
+		for _, it := range items {
+			matched = append(matched, it.GetKey())
+		}
+	}
+	return matched, firstRev
+}
+
+// printValue serves --text and --raw. stream is true for the values of a pattern or of --watch.
 func (a *app) printValue(value []byte, f getFlags, stream bool) error {
 	if f.text {
 		return a.printText(value)
@@ -239,7 +247,9 @@ func historyPages(ctx context.Context, b *client.Board, key string, limit uint32
 		if page, _, err = b.History(ctx, key, limit-uint32(len(all.Entries)), last.Version, opts); err != nil {
 			return nil, 0, err
 		}
-		all.Entries, all.Marks, all.HasMore = append(all.Entries, page.Entries...), append(all.Marks, page.Marks...), page.HasMore
+		all.Entries = append(all.Entries, page.Entries...)
+		all.Marks = append(all.Marks, page.Marks...)
+		all.HasMore = page.HasMore
 	}
 	return all, read.Rev, nil
 }
@@ -340,7 +350,8 @@ func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 		if err != nil {
 			return err
 		}
-		items, rev = append(items, more...), cmp.Or(rev, at)
+		items = append(items, more...)
+		rev = cmp.Or(rev, at)
 	}
 	slices.SortFunc(items, byKey)
 	items = slices.CompactFunc(items, func(x, y *wirepb.ListItem) bool { return x.Key == y.Key })
@@ -394,7 +405,11 @@ func summaryOf(it *wirepb.ListItem) string {
 // listPages returns the first keys in the given order. It returns up to one key more than the limit, so that the caller sees whether
 // there are more. A node lists by key, so for any other order listPages must read every key, but it keeps only those that can be shown.
 func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f listFlags, by listOrder) (items []*wirepb.ListItem, rev uint64, err error) {
-	after, wanted, opts := f.after, int(f.limit)+1, a.remote.ReadingAt(f.atRev)
+	after := f.after
+	wanted := int(f.limit) + 1
+	opts := a.remote.ReadingAt(f.atRev)
+	// In an order other than by key, the node cannot apply --after. The listing then starts at the first key, and keeps the keys that
+	// sort behind cursor, which is the row of the key that --after names.
 	var cursor *wirepb.ListItem
 	if f.sort != "key" && after != "" {
 		answer, _, err := b.List(ctx, after, 1, "", opts)
@@ -405,7 +420,8 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 			return nil, 0, cli.Refusal(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s does not exist, so it has no place in the order of --sort %s", after, f.sort),
 				"give --after another key of the last page, or use a larger --limit instead")
 		}
-		cursor, after = answer.GetItems()[0], ""
+		cursor = answer.GetItems()[0]
+		after = ""
 	}
 	for {
 		page := cli.ListPage
@@ -422,7 +438,8 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 				items = append(items, it)
 			}
 		}
-		after, rev = answer.GetNext(), cmp.Or(rev, read.Rev) // a wait from the first page's rev misses nothing
+		after = answer.GetNext()
+		rev = cmp.Or(rev, read.Rev) // a wait from the first page's rev misses nothing
 		finished := after == "" || f.sort == "key" && len(items) >= wanted
 		if finished || len(items) >= 2*wanted {
 			slices.SortFunc(items, by)

@@ -94,16 +94,18 @@ func (r *Relay) open(own *os.File, log io.Writer, end *tail) (*os.File, error) {
 	return p.W, nil
 }
 
-// Finish passes on the rest of the output, and adds its end to the error of Process.Wait. Background processes
-// of the command can go on printing, even after this process has ended, unless Finish returns an error.
+// Finish passes on the rest of the output. ending is the error of Process.Wait, and Finish adds the last words of the output to it.
+// If a background process of the command still has a pipe open, Finish lets that process go on printing, even after this one has
+// ended. It returns an error if it cannot arrange that.
 func (r *Relay) Finish(process *Process, ending error) (err error) {
 	deadline := time.Now().Add(relayFlushTime)
 	stopped, wasStopped := errors.AsType[*StoppedError](ending)
 	if wasStopped {
-		defer time.AfterFunc(flushTime, func() { close(r.givenUp) }).Stop()
+		giveUp := time.AfterFunc(flushTime, func() { close(r.givenUp) })
+		defer giveUp.Stop()
 	}
 	for out, p := range r.pipes {
-		if p.finish(deadline, process.group) {
+		if keptOpen := p.finish(deadline, process.group); keptOpen {
 			if wasStopped {
 				stopped.keptOpen = true
 			}

@@ -148,7 +148,8 @@ func (b *Branch) ask(ctx context.Context, id, problem string) error {
 		return err
 	}
 	question := &boardpb.Post{To: []string{"human"}, Content: "Please help: " + problem, Under: &boardpb.Post_NoParent{NoParent: true}}
-	if err = b.apply(ctx, b.move(askedPointer, asked, this), &boardpb.TxnOp{Op: &boardpb.TxnOp_Post{Post: question}}); errors.Is(err, errTipMoved) {
+	err = b.apply(ctx, b.move(askedPointer, asked, this), &boardpb.TxnOp{Op: &boardpb.TxnOp_Post{Post: question}})
+	if errors.Is(err, errTipMoved) { // here it is askedPointer that has moved: another worker has asked first
 		return nil
 	}
 	return err

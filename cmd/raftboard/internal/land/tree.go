@@ -20,29 +20,29 @@ type tree struct {
 	// Dir is never used again, because a command that has lost its lease may still write there.
 	Dir      string            `json:"dir"`
 	Attempt  attemptID         `json:"attempt"`
-	Ref      string            `json:"ref"`                // for work that does not land
+	Ref      string            `json:"ref"`                // the Git ref under which work that does not land is saved
 	Start    string            `json:"start"`              // the commit that was checked out
-	Branch   string            `json:"branch"`             // on which the work is to land
-	Branches map[string]string `json:"branches"`           // that the clone had before the command ran
+	Branch   string            `json:"branch"`             // the branch on which the work is to land
+	Branches map[string]string `json:"branches"`           // the clone's branches before the command ran
 	Settings []string          `json:"settings,omitempty"` // the files that came from the user's checkout
 	SetUp    [2]string         `json:"set_up"`             // the Git trees before and after the setup
 	Ignored  []string          `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
 	Checkout map[string]string `json:"checkout,omitempty"` // what a post-checkout hook has written: mode and object by path
 	OfWork   []string          `json:"of_work,omitempty"`  // files that the setup has written, and that belong to the earlier work
-	Merged   []string          `json:"merged,omitempty"`   // the further parents of the work
-	Refused  bool              `json:"refused,omitempty"`  // by a commit hook
-	InUse    bool              `json:"in_use,omitempty"`   // the command may have changed it
-	Commit   string            `json:"commit,omitempty"`   // of all the work; once there is one, the files do not matter
+	Merged   []string          `json:"merged,omitempty"`   // the commits that the work has merged, which are its further parents
+	Refused  bool              `json:"refused,omitempty"`  // a commit hook has refused the work
+	InUse    bool              `json:"in_use,omitempty"`   // the command may have changed the tree
+	Commit   string            `json:"commit,omitempty"`   // holds all the work; once it is set, the files do not matter
 
 	clone         *clone
 	git           git
-	record        string
+	record        string    // the path of the record
 	leftOut       []string  // changes of the command that must not land
-	stash         []refMove // its entries before the command ran
-	submodules    string    // their changes before the command ran
+	stash         []refMove // the entries of Git's stash before the command ran
+	submodules    string    // the changes in submodules before the command ran
 	earlierMerge  earlierMerge
-	ignoredBefore []string // all files that Git ignored then
-	message       string   // of the command's own commits, which is saved with refused work
+	ignoredBefore []string // all files that Git ignored before the command ran
+	message       string   // the message of the command's own commits; it is saved with refused work
 	isSetUp       bool
 	shared        string // the commit that Ref has on the remote
 }
@@ -60,8 +60,11 @@ func (b *Branch) newTree(id attemptID, start string, env []string) *tree {
 
 func (t *tree) attach(c *clone, record string, env []string) {
 	// The hooks are those of the user's checkout. A relative hooks path, such as husky's, may not exist in the tree.
-	t.clone, t.record, t.git = c, record, c.with("core.hooksPath="+c.hooks)
-	t.git.dir, t.git.env = t.Dir, env
+	t.git = c.with("core.hooksPath=" + c.hooks)
+	t.git.dir = t.Dir
+	t.git.env = env
+	t.clone = c
+	t.record = record
 }
 
 // own returns the path of a file that Git keeps for this tree below .git/worktrees.
@@ -148,7 +151,9 @@ func (t *tree) reset(ctx context.Context, commit string) error {
 func (t *tree) clean(ctx context.Context, commit string) error {
 	t.isSetUp = false
 	entries, err := t.git.paths(ctx, "ls-files", "-z", "-v")
-	if err != nil || slices.ContainsFunc(entries, func(entry string) bool { return entry[0] != 'H' }) { // the index is damaged, or Git was told to overlook changes of a file
+	// Start with a new index if the old one is damaged, or if Git was told to overlook the changes of a file. ls-files tags every
+	// ordinary file with H.
+	if err != nil || slices.ContainsFunc(entries, func(entry string) bool { return entry[0] != 'H' }) {
 		_ = os.Remove(t.own("index"))
 	}
 	if err := t.reset(ctx, commit); err != nil {
@@ -170,13 +175,13 @@ func (t *tree) pick(ctx context.Context, commit string) (conflicts []string, err
 }
 
 // conflictsAfter explains the error of a merge by the files that conflict, if there are any.
-func (t *tree) conflictsAfter(ctx context.Context, merged error) ([]string, error) {
-	if merged == nil {
+func (t *tree) conflictsAfter(ctx context.Context, mergeErr error) ([]string, error) {
+	if mergeErr == nil {
 		return nil, nil
 	}
 	files, err := t.git.paths(ctx, "diff-files", "-z", "--name-only", "--diff-filter=U")
 	if err != nil || len(files) == 0 {
-		return nil, merged
+		return nil, mergeErr
 	}
 	return slices.Compact(files), nil
 }

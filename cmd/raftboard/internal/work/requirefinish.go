@@ -40,16 +40,16 @@ func handleOf(held *client.Lease) lease.Handle {
 	return lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
 }
 
-// commandContext returns a context that ends when a command must be stopped. As a rule, that is when the context working
-// ends, which it does with the lease. But a command that has ended its lease itself, as by completing its item, may run on
-// until the context aborted ends or the time limit is over.
-func commandContext(working, aborted context.Context, held *client.Lease, timeLimit time.Duration) (context.Context, context.CancelFunc) {
+// commandContext returns a context that ends when a command must be stopped. As a rule, that is when leaseCtx ends,
+// which it does with the lease. But a command that has ended its lease itself, as by completing its item, may run on until
+// abortCtx ends or the time limit is over.
+func commandContext(leaseCtx, abortCtx context.Context, held *client.Lease, timeLimit time.Duration) (context.Context, context.CancelFunc) {
 	began := time.Now()
-	ctx, stop := context.WithCancelCause(context.WithoutCancel(working))
-	unhook := context.AfterFunc(working, func() {
+	ctx, stop := context.WithCancelCause(context.WithoutCancel(leaseCtx))
+	unhook := context.AfterFunc(leaseCtx, func() {
 		// The command can only have ended the lease itself if the loss has no known cause. Only then is it worth
 		// a read of the item: any other loss must stop the command at once.
-		e, cause := held.Ended(), context.Cause(working)
+		e, cause := held.Ended(), context.Cause(leaseCtx)
 		unexplained := errors.Is(cause, client.ErrLost) && e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil
 		if !unexplained || !endedItself(ctx, held) {
 			stop(cause)
@@ -62,8 +62,8 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 		select {
 		case <-overdue:
 			stop(client.ErrTimeLimit)
-		case <-aborted.Done():
-			stop(context.Cause(aborted))
+		case <-abortCtx.Done():
+			stop(context.Cause(abortCtx))
 		case <-ctx.Done():
 		}
 	})

@@ -10,6 +10,7 @@ import { href } from "./route.js";
 import { h } from "./third_party/preact.js";
 import { age, badge, html, itemsLink, show } from "./widgets.js";
 
+/** How many questions a short list shows, such as the one on the screen Now. */
 const SHOWN_ON_NOW = 5;
 /** After a read of the list, we wait this long for each row before the next read. That averages one page of 1,000 rows a second. */
 const REST_MS_PER_ROW = 1;
@@ -84,10 +85,12 @@ export const askList = (rows) => rows.map((row) => h(Ask, { key: row.key, row })
 
 /** @param {Asks} asks */
 export function firstAsks({ mine, others }) {
+  /** @param {"others" | false} whose false for the user's own questions @param {string} text */
+  const link = (whose, text) => html`<a href=${href("asked", { for: whose })}>${text}</a>`;
   const links = [
-    mine.length > SHOWN_ON_NOW && `Show all ${plural(mine.length, "question")} of jobs`,
-    others.length > 0 && `Show ${plural(others.length, "question")} for other people`,
-  ].map((text, i) => text && html`<a href=${href("asked", { for: i > 0 && "others" })}>${text}</a>`);
+    mine.length > SHOWN_ON_NOW && link(false, `Show all ${plural(mine.length, "question")} of jobs`),
+    others.length > 0 && link("others", `Show ${plural(others.length, "question")} for other people`),
+  ];
   return [askList(mine.slice(0, SHOWN_ON_NOW)), links.some(Boolean) && html`<footer>${links}</footer>`];
 }
 

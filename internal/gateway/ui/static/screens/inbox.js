@@ -43,6 +43,7 @@ export function Inbox() {
   const { show: which = "", after } = session.params;
   // `which` is "" on the tab of unread messages. The other tab lists all messages, from the first on.
   const from = which ? (after ?? "0") : undefined;
+  // The page loads again whenever this text changes.
   const on = `${useChanges({ kind: [...KINDS.messages, "invalidate"] })} ${session.unread}`;
   /** @type {Loaded<Letters>} */
   const loaded = useLive((get) => get("inbox", { after: from, limit: PAGE }), [from], { on });
