@@ -18,7 +18,8 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	if err := checkBatchSize(n); err != nil {
 		return nil, nil, err
 	}
-	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
+	work := ctx // the parent of the leases' contexts
+	return l.claimUpTo(ctx, work, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
 }
 
 // claimBatch claims up to n items for a worker. An item that is being retried ends the batch. Usually it is the only item of its
@@ -66,7 +67,7 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
 		defer cancel()
 	}
-	keys := keysFrom(ctx)
+	keys := keysFrom(ctx) // if the caller gave an idempotency key, this derives one for each command below
 	leases, res, err := l.claimReady(ctx, work, keys, c, nil)
 	nothingReady := len(leases) == 0 && err == nil
 	// passes tells that what is in the claim's way may go by itself, so that waiting helps.
@@ -84,7 +85,7 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 	case err != nil:
 		return nil, nil, err
 	}
-	res, err = l.c.strict(refusal(res))
+	res, err = l.c.strict(refusal(res)) // with Config.Strict, any outcome but ok becomes an error
 	return nil, res, err
 }
 
@@ -112,7 +113,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 	for c.wantsMore(leases) {
 		var one []*Lease
 		one, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{}, claimNextCommand(c.op))
-		res, err = lenient(res, err)
+		res, err = lenient(res, err) // undo Config.Strict, because claimUpTo acts on the outcome itself
 		if len(one) == 0 {
 			break
 		}

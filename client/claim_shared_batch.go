@@ -62,9 +62,9 @@ func appendStep(b []byte, cmd *boardpb.Command) ([]byte, error) {
 // sharing gathers the calls of one Board into batches, and counts the calls in flight to decide when a batch goes.
 type sharing struct {
 	mu        sync.Mutex
-	inFlight  int       // calls
-	era       uint64    // rises when the calls in flight are found slow, and no longer count
-	lastSent  time.Time // of a call that counts
+	inFlight  int       // how many calls count as in flight
+	era       uint64    // rises whenever the calls in flight have become slow and inFlight starts again at 0
+	lastSent  time.Time // when inFlight last rose
 	gathering *sharedBatch
 	buffers   sync.Pool // of *[]byte, for the steps of a batch
 }
@@ -149,7 +149,8 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 		}
 		// Send the command alone if it could not go in a batch. Do so too if the batch surely had no effect and the caller has a
 		// deadline, because such a caller goes on trying until then.
-		if _, patient := ctx.Deadline(); errors.Is(batch.err, errOneByOne) || patient && !errors.Is(batch.err, ErrUnknown) {
+		_, hasDeadline := ctx.Deadline()
+		if errors.Is(batch.err, errOneByOne) || hasDeadline && !errors.Is(batch.err, ErrUnknown) {
 			return l.submitAlone(ctx, work, cmd)
 		}
 		return answer{}, ownCopy(batch.err)
@@ -182,7 +183,8 @@ func (s *sharedBatch) await(ctx context.Context) error {
 		if s.lost == nil {
 			return nil
 		}
-		if _, patient := ctx.Deadline(); !patient {
+		// The answer was lost, and the batch is being sent again. Only a caller with a deadline waits for that.
+		if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 			return ownCopy(s.lost)
 		}
 		select {
@@ -295,6 +297,7 @@ func (b *Board) sendGathered() {
 	} else if b.c.start(func() { b.sendShared(batch, f) }) {
 		return
 	}
+	// The batch is not sent, because it has only one call or the client has closed. Each caller sends its command alone.
 	batch.err = errOneByOne
 	close(batch.settled)
 	close(batch.tried)
@@ -314,7 +317,7 @@ func (b *Board) handOut(batch *sharedBatch, f flight) {
 	close(batch.settled)
 	close(batch.tried)
 	batch.waiting.Wait()
-	runtime.Gosched()
+	runtime.Gosched() // let the woken callers make their next calls
 	b.callsEnded(f)
 }
 
@@ -337,7 +340,8 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 		return
 	}
 	b.callsEnded(f)
-	batch.lost, batch.err, batch.shutOut = err, err, make(chan struct{})
+	batch.lost, batch.err = err, err
+	batch.shutOut = make(chan struct{})
 	close(batch.tried)
 	defer close(batch.settled)
 	for n := 0; b.c.rest(b.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) == nil; n++ {

@@ -44,7 +44,9 @@ func (l *Lease) Slot() int { return l.loop.slot }
 
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
-	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
+	p.WorkerId = randomHex(8)
+	p.Pattern = opts.Pattern
+	p.BacksOffAlone = opts.BackOffAlone
 	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty, RetryForMs: wholeMillis(opts.RetryFor)}
 	p.Policy.FinishesWork = opts.FinishesKept
 	if opts.RideOut != 0 {
@@ -54,12 +56,12 @@ func workerProcess(opts WorkOptions) *boardpb.Process {
 }
 
 func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
-	named := opts
-	named.Process = proto.CloneOf(w.process)
-	named.Process.Slot = new(uint32(slot))
+	described := opts
+	described.Process = proto.CloneOf(w.process)
+	described.Process.Slot = new(uint32(slot))
 	if w.opts.RetryFor > 0 {
-		loop, err = w.openRetryingLoop(named)
-	} else if loop, err = w.b.OpenLoop(w.claiming, named); errors.Is(err, ErrBadRequest) {
+		loop, err = w.openRetryingLoop(described)
+	} else if loop, err = w.b.OpenLoop(w.claiming, described); errors.Is(err, ErrBadRequest) {
 		// The board may have refused the pattern in the worker's description. Open the loop without the description,
 		// because the refusal of the first claim explains a bad pattern better.
 		loop, err = w.b.OpenLoop(w.claiming, opts)

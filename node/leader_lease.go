@@ -41,12 +41,14 @@ func isBusyAnswer(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesRespon
 // sendHeartbeat sends one of raft's heartbeats. Once that is overdue, any answer of the same follower on another connection
 // counts as its answer.
 func (g *guardedTransport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	ownReq, ownResp, done := *req, new(raft.AppendEntriesResponse), make(chan error, 1) // raft uses both again
+	// The send may outlast this call, and raft then reuses req and resp. So the send gets a request and a response of its own.
+	ownReq, ownResp := *req, new(raft.AppendEntriesResponse)
+	done := make(chan error, 1)
 	g.running.Go(func() { done <- g.sendAppend(id, to, &ownReq, ownResp) })
 	overdue := time.NewTimer(g.trips.to(id) + leastPatience/2)
 	defer overdue.Stop()
-	var answered <-chan struct{}
-	var before contact
+	var answered <-chan struct{} // signals an answer of any follower; nil until the heartbeat is overdue
+	var before contact           // the last contact with this follower when the heartbeat became overdue
 	for {
 		select {
 		case err := <-done:
@@ -57,7 +59,7 @@ func (g *guardedTransport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress
 			before, _ = g.contact(id)
 		case <-answered:
 			answered = g.order.nextAnswer()
-			// The follower has now answered a later request in this term, so it is alive.
+			// If this follower has answered a later request in this term, it is alive.
 			if now, _ := g.contact(id); now.term == req.Term && now.number > before.number {
 				*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
 				return nil

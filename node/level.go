@@ -16,9 +16,9 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// levelSteps returns the commands that raise the feature level, one level each. No level may be skipped: a binary of level 2
-// stops at a level that it does not know only if the cluster is at level 2 by then. At level 1 it would refuse the command, and
-// go on with the old rules.
+// levelSteps returns the commands that raise the feature level, one level each. No level may be skipped, for the sake of old
+// binaries that know only level 2. If the cluster is at level 2, such a binary stops at the command for level 3, as it must. If the
+// cluster were still at level 1, the binary would merely refuse that command, and go on with the old rules.
 func levelSteps(from, to uint32) (commands []*boardpb.Command) {
 	for level := max(from, 1) + 1; level <= to; level++ {
 		commands = append(commands, levelCommand(level))
@@ -77,6 +77,7 @@ func (n *Node) raiseLevel(ctx context.Context, servers []raft.Server) (raised bo
 		return false, err
 	}
 	defer unlock()
+	// The members or their records may have changed before the lock was taken.
 	if !slices.Equal(servers, n.servers()) || commonLevel(n.fsm.View().Cluster(), servers) < level {
 		return false, nil
 	}

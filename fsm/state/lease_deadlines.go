@@ -94,7 +94,7 @@ func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
 // forgetStored undoes rememberLater.
 func (s *State) forgetStored(b *board, l *boardpb.Lease, stored *packed) {
 	g := &s.grants
-	// The boards match only if the lease is still among the new grants of b. It is then in none of the orders yet.
+	// A lease that is still among the new grants is in none of the orders yet. For any other lease, grant.b is nil.
 	if grant := g.byRecord[stored]; grant.b == b {
 		delete(g.byRecord, stored)
 		g.exact = g.exact && grant.deadline > g.floor

@@ -17,14 +17,16 @@ import (
 // so that a lookup of one still leads to the digest. That stub is called the round's record.
 // A removed message counts for 8 bytes against its board, and a stub for about 330.
 
-// roundOrder is the prefix, in the index board.said, of the records of a desk's rounds.
+// The index board.said holds sorted lists of message numbers, called orders. The keys of one order share a prefix, which names it.
+// Views hold a copy of the index, board.talked, so each change of the index sets that copy to nil.
+
+// roundOrder names the order that lists the records of a desk's rounds.
 func roundOrder(desk string) string { return "a" + desk + "\x00" }
 
-// removalOrder is the prefix, in the same index, of the records of the rounds that removed a message near this number.
+// removalOrder names the order that lists the records of the rounds that removed a message in this number's block of 1,024.
 func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
 
-// ascendNumbers calls each for the message numbers in an order, starting at from, until each returns false. An order is the part
-// of the index said whose keys have one prefix.
+// ascendNumbers calls each for the message numbers in an order, starting at from, until each returns false.
 func ascendNumbers(said *stringSet, order string, from uint64, each func(n uint64) bool) {
 	if said == nil {
 		return
@@ -42,14 +44,15 @@ func ascendNumbers(said *stringSet, order string, from uint64, each func(n uint6
 // ArchiveMessages frees messages that a digest covers. They must be in order, and not yet archived.
 func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted) {
 	removable := x.removable(digest.Digest, messages)
+	const drop = true
 	var removed []uint64
 	for i, p := range messages {
 		n := p.Message.Sequence
 		x.head.liveBytes -= MessageBytes(p)
 		if removable[n] {
 			removed = append(removed, n)
-			messageTable.put(x, numberKey(n), p, true)
-			readerTable.put(x, MessageKey(n), nil, true)
+			messageTable.put(x, numberKey(n), p, drop)
+			readerTable.put(x, MessageKey(n), nil, drop)
 			continue
 		}
 		stub := withoutText(p)
@@ -58,7 +61,7 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 			stub.Archived.Removed = removed
 		}
 		x.head.liveBytes += MessageBytes(stub)
-		messageTable.put(x, numberKey(n), stub, false)
+		messageTable.put(x, numberKey(n), stub, !drop)
 	}
 }
 
@@ -78,7 +81,8 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 	removable := map[uint64]bool{}
 	// A conversation is a thread, or the desk's main channel (see InChannel). The round's last message in each conversation stays
 	// as a stub. It shows readers where messages are missing, and it holds the number of replies so far.
-	lastReply, lastInChannel := map[uint64]uint64{}, uint64(0)
+	lastReply := map[uint64]uint64{} // by the number of its parent
+	lastInChannel := uint64(0)
 	for _, p := range messages {
 		if m := p.Message; m.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT {
 			lastReply[m.Parent] = m.Sequence
@@ -211,10 +215,10 @@ func (b *Board) rounds(desk string, from uint64, each func(record *boardpb.Poste
 	})
 }
 
-// LastRemoved is the highest number of a desk's removed messages within a range, or 0. Messages from
-// before the execution that the board shows do not count.
+// LastRemoved is the highest number of a desk's removed messages within a range, or 0. If b shows only one execution (one run
+// of a team that uses the board repeatedly), the messages from before that execution do not count.
 func (b *Board) LastRemoved(desk string, from, through uint64) (last uint64) {
-	began := uint64(0)
+	began := uint64(0) // the rev at which that execution began
 	if b.execution != "" {
 		executionTable.in(b.published).ascend("", b.at, func(_ string, e *boardpb.Execution) bool {
 			if e.Id == b.execution {

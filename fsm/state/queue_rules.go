@@ -88,7 +88,7 @@ func (b *board) rulesOf(key string) (rules []*ruleIndex) {
 
 // sectionOf names the section of the ready queue for an item. The items of one section have the same assignee and the same rules.
 func (b *board) sectionOf(key, assignee string) sectionName {
-	name := sectionName{assignee, b.rulesOf(key)}
+	name := sectionName{text: assignee, rules: b.rulesOf(key)}
 	if assignee == "" && len(name.rules) == 1 {
 		return name.rules[0].alone
 	}
@@ -102,16 +102,18 @@ func (b *board) sectionOf(key, assignee string) sectionName {
 func (b *board) addRule(pattern string) *ruleIndex {
 	p, _ := ParsePattern(pattern) // checked when it was set
 	r := &ruleIndex{pattern: p}
-	r.alone = sectionName{"\x00" + pattern, []*ruleIndex{r}}
+	r.alone = sectionName{text: "\x00" + pattern, rules: []*ruleIndex{r}}
 	b.rules.add(p, r)
-	b.ruledKey, b.ruledBy = "", nil
+	b.ruledKey, b.ruledBy = "", nil // forget the last answer of rulesOf
 	return r
 }
 
 // indexRules rebuilds the index of the rules, with zero counts. It is the start of a recount, which then adds each lease to the
 // counts of its rules.
 func (b *board) indexRules() {
-	b.rules, b.fairRules = patternMap[*ruleIndex]{}, 0
+	b.rules = patternMap[*ruleIndex]{}
+	b.fairRules = 0
+	// tableMemory adds up any measure of a table's records. Here it counts the budgets of all rules.
 	b.budgets = tableMemory(b, ruleTable, func(r *boardpb.QueueRule) int { return len(r.Budgets) })
 	ruleTable.on(b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		if _, why := ParsePattern(pattern); why == "" { // only a forged file has a bad pattern, and a later check refuses it
@@ -171,7 +173,7 @@ func (x *Txn) commitRules(at uint64) {
 // removeRule takes a rule out of the index.
 func (b *board) removeRule(p Pattern) {
 	b.rules.remove(p)
-	b.ruledKey, b.ruledBy = "", nil
+	b.ruledKey, b.ruledBy = "", nil // forget the last answer of rulesOf
 }
 
 // regroupQueues regroups each ready queue that overlaps p, after the rule with that pattern has changed.
@@ -238,10 +240,11 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	if index := x.b.rules.get(p); index != nil {
 		x.touchRule(index)
 	}
+	const drop = true
 	if hasEffect(r) {
-		ruleTable.put(x, r.Pattern, r, false)
+		ruleTable.put(x, r.Pattern, r, !drop)
 	} else if x.Rule(r.Pattern) != nil {
-		ruleTable.put(x, r.Pattern, nil, true)
+		ruleTable.put(x, r.Pattern, nil, drop)
 	}
 }
 
@@ -260,7 +263,8 @@ func (x *Txn) AddsRule() bool {
 
 func (x *Txn) touchRule(r *ruleIndex) {
 	if !r.touched {
-		r.touched, x.rules = true, append(x.rules, r)
+		r.touched = true
+		x.rules = append(x.rules, r)
 	}
 }
 
@@ -286,12 +290,12 @@ func (x *Txn) discardRules() {
 
 // IsOpen tells whether a rule says that more items of a pattern may come.
 func (x *Txn) IsOpen(p Pattern) (open bool) {
-	says := func(r *boardpb.QueueRule) bool { return r.GetOpen() && patternOf(r).Overlaps(p) }
+	keepsOpen := func(r *boardpb.QueueRule) bool { return r.GetOpen() && patternOf(r).Overlaps(p) }
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
-		open = says(x.Rule(pattern))
+		open = keepsOpen(x.Rule(pattern))
 		return !open
 	})
-	return open || slices.ContainsFunc(ruleTable.staged(x).list, func(ch stagedChange[*boardpb.QueueRule]) bool { return says(ch.v) })
+	return open || slices.ContainsFunc(ruleTable.staged(x).list, func(ch stagedChange[*boardpb.QueueRule]) bool { return keepsOpen(ch.v) })
 }
 
 func patternOf(r *boardpb.QueueRule) Pattern {

@@ -87,9 +87,11 @@ func (x *statusIndex) publish() (out publishedStatuses) {
 }
 
 // ItemsWithStatus calls each for the items with one status, from a key on. It reuses one message for all, so each must copy what
-// it keeps. Held, parked and delayed items come from the index, unless b shows an earlier rev or one execution.
+// it keeps. Held, parked and delayed items come from the index, unless b shows an earlier rev, or only one execution (one
+// run of a team that uses the board repeatedly).
 func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key string, l *boardpb.Lease) bool) {
-	peek := peeking(each, false)
+	const withLocks = false
+	peek := peeking(each, withLocks)
 	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
 		b.packedLeases(from, func(key string, l *packed) bool { return l.status() != s || peek(key, l) })
 	} else if treesOf(b).statuses[i] != nil {
@@ -101,7 +103,8 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 // always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
-		tried.Ascend(from, peeking(each, false))
+		const withLocks = false
+		tried.Ascend(from, peeking(each, withLocks))
 	}
 }
 
@@ -132,10 +135,13 @@ func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boa
 // ItemsUnder calls each for the lease records of a pattern whose status passes a test, which may be nil. It reads no
 // other records, and uses one message for all.
 func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each func(*boardpb.Lease) bool) {
-	prefix, peek := p.Prefix(), peeking(func(_ string, l *boardpb.Lease) bool { return each(l) }, false)
+	const withLocks = false
+	prefix := p.Prefix()
+	peek := peeking(func(_ string, l *boardpb.Lease) bool { return each(l) }, withLocks)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
-		// A literal pattern matches only one key, so the walk then ends after the first record.
-		if wanted != nil && !wanted(l.status()) || !p.Match(key) {
+		hasWantedStatus := wanted == nil || wanted(l.status())
+		// A literal pattern matches only one key, so both returns end its walk after the first record.
+		if !hasWantedStatus || !p.Match(key) {
 			return !p.Literal() && strings.HasPrefix(key, prefix)
 		}
 		return peek(key, l) && !p.Literal()
@@ -144,7 +150,8 @@ func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each
 
 // ExpiredLeases is like ItemsWithStatus, for the leases under a prefix that are free because they ran out. It decodes no others.
 func (b *Board) ExpiredLeases(prefix string, each func(key string, l *boardpb.Lease) bool) {
-	peek := peeking(each, false)
+	const withLocks = false
+	peek := peeking(each, withLocks)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
 		return strings.HasPrefix(key, prefix) && (!l.hasExpired() || peek(key, l))
 	})

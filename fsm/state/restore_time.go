@@ -46,7 +46,8 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Trigger:
 		v.Trigger = proto.CloneOf(v.Trigger)
 		if v.Trigger.Stall != nil {
-			v.Trigger.Stall.CheckTMs, v.Trigger.Stall.EndedTMs = c.now+v.Trigger.StalledForMs, 0
+			v.Trigger.Stall.CheckTMs = c.now + v.Trigger.StalledForMs
+			v.Trigger.Stall.EndedTMs = 0
 			if n := v.Trigger.Stall.Notices; n != nil {
 				n.PostedTMs, n.KnownTMs = c.now, c.now
 				if n.WorkTMs != 0 {
@@ -60,7 +61,8 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
 	case *boardpb.SnapshotRecord_QueueRule:
-		rule := proto.CloneOf(slidTo(v.QueueRule, c.now-c.by))
+		nowOnSavedClock := c.now - c.by
+		rule := proto.CloneOf(slidTo(v.QueueRule, nowOnSavedClock))
 		for _, s := range rule.Budgets {
 			s.RunningCost = 0 // a restore ends all leases
 			for _, part := range s.Spent {
@@ -86,6 +88,8 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 		for i, t := range m.WritesTMs {
 			m.WritesTMs[i] = c.past(t)
 		}
-		m.RefusedTMs, m.LastTMs, v.Member = c.past(m.RefusedTMs), c.past(m.LastTMs), m
+		m.RefusedTMs = c.past(m.RefusedTMs)
+		m.LastTMs = c.past(m.LastTMs)
+		v.Member = m
 	}
 }

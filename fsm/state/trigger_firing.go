@@ -46,6 +46,7 @@ func (b *board) countFirings() {
 // followFiring updates the counts and indexes when a firing changes from old to f. Either may be nil.
 func (b *board) followFiring(old, f *boardpb.Firing) {
 	b.firingBytes += firingMemory(f) - firingMemory(old)
+	// Each trigger of a firing owes one item, whose key begins with t.Post.
 	for _, t := range old.GetTriggers() {
 		b.lineage.owed.add(t.Post, 1, -1)
 	}
@@ -70,6 +71,7 @@ func (x *Txn) commitFirings(at uint64) {
 	commitPlain(x, at, firingTable, (*encoder).firing)
 }
 
+// firings copies into a fork the firings whose events had happened by the rev of the fork. f.then is the board at that rev.
 func (f *forking) firings() {
 	firingTable.walk(f.then, func(v *boardpb.Firing) bool {
 		if then := f.lineageThen(v.Lineage); then != v.Lineage {
@@ -96,10 +98,11 @@ func isSoundFiring(f *boardpb.Firing, head uint64) bool {
 // PutFiring stages a firing, or removes one that no trigger owes an item any more.
 func (x *Txn) PutFiring(f *boardpb.Firing) {
 	x.recheckOwed(f)
+	const drop = true
 	if len(f.Triggers) == 0 {
-		firingTable.put(x, keyOfFiring(f), nil, true)
+		firingTable.put(x, keyOfFiring(f), nil, drop)
 	} else {
-		firingTable.put(x, keyOfFiring(f), f, false)
+		firingTable.put(x, keyOfFiring(f), f, !drop)
 	}
 }
 
@@ -129,6 +132,7 @@ func (x *Txn) OnlyTriggersLeft() bool {
 	return followUpTable.on(x.b).len() == 1 && x.followUp(triggersLeft, "") != nil
 }
 
+// noteOwedItems adds b to s.owing if b is open and its triggers have items to post, and otherwise removes it.
 func (s *State) noteOwedItems(b *board) {
 	if (b.firingBytes > 0 || b.triggers.catchingUp != "") && b.head.closedRev == 0 {
 		s.owing[b.name] = true

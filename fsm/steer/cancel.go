@@ -17,7 +17,9 @@ type canceller struct {
 }
 
 func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
-	c := canceller{newStep(x, op.Items, ready, delayed, blocked, held, parked), op, map[string]bool{}}
+	c := canceller{step: newStep(x, op.Items, ready, delayed, blocked, held, parked), op: op, seen: map[string]bool{}}
+	// An item cannot be cancelled twice, so that status is taken out of the selection. takesCancelled remembers whether the caller
+	// asked for it, by name or by naming no status.
 	takesCancelled := len(op.Items.Statuses) == 0 || slices.Contains(c.statuses, cancelled)
 	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
 	// The last two arguments make run also visit an item that is cancelled already, if it has dependents left to cancel. The step
@@ -28,7 +30,7 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 		isWanted := takesCancelled || l.Key == op.Items.From
 		return hasDependentsToCancel && isWanted && c.mayChange(l)
 	})
-	// The board has waiting jobs, so tell the caller that a cancelled job may have left children behind.
+	// If the board has waiting jobs, tell the caller that a cancelled job may have left children behind.
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
 		r.Field = leaseinfo.FieldHasWaits
 	}
@@ -39,7 +41,10 @@ func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if !l.Cancelled && !c.seen[l.Key] {
 		c.cancelOne(l)
 	}
-	return !c.op.Dependents || l.Dependents == 0 || c.cancelDependents(l), nil
+	if !c.op.Dependents || l.Dependents == 0 {
+		return true, nil
+	}
+	return c.cancelDependents(l), nil
 }
 
 func (c canceller) cancelOne(l *boardpb.Lease) {
@@ -68,7 +73,8 @@ func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
 	// A dry run in several steps would count the dependents that its items share more than once.
 	c.unbounded = c.items.DryRun
 	type visit struct{ key, lastDependent string }
-	for path := []visit{{key: root.Key}}; !c.full(); {
+	path := []visit{{key: root.Key}} // the stack of a depth-first walk; it leads from root to the current item
+	for !c.full() {
 		top := &path[len(path)-1]
 		l := c.x.Lease(top.key)
 		top.lastDependent = c.x.NextDependent(l, top.lastDependent)

@@ -7,8 +7,8 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// Inboxes checks rule U7: a read of an inbox shows exactly the oldest messages that were sent to the reader, in the
-// agreed order a, and that the reader had not marked as read. In the workload, a reader marks only what it was shown,
+// Inboxes checks rule U7: a read of an inbox shows exactly the oldest messages that were sent to the reader and that
+// the reader had not marked as read. The parameter a gives the agreed order. In the workload, a reader marks only what it was shown,
 // and at the end reads until its inbox is empty. So each acknowledged message must reach the reader in order, and may
 // repeat only until it is marked.
 func Inboxes(h *history.History, a *Order) (found []Finding) {
@@ -31,7 +31,8 @@ func Inboxes(h *history.History, a *Order) (found []Finding) {
 			continue
 		}
 		page := op.Result.Seen[0]
-		if !slices.ContainsFunc(readPositions(h, op, marks[op.Client]), func(through uint64) bool { return isPage(op, sent[op.Client], through) }) {
+		explainsPage := func(through uint64) bool { return isPage(op, sent[op.Client], through) }
+		if !slices.ContainsFunc(readPositions(h, op, marks[op.Client]), explainsPage) {
 			found = append(found, violation("U7", "%s was shown the messages %v at rev %d, which are not its oldest unread ones as they were sent",
 				op.Client, page.Versions, op.Result.Rev).of(op.ID))
 		}
@@ -64,7 +65,8 @@ func readPositions(h *history.History, read *history.Op, marks []*history.Applie
 		}
 		through := r.Command.GetMarkRead().ThroughMessage
 		// If the client got the answer to this mark_read, no earlier position is possible any more.
-		if i, known := slices.BinarySearchFunc(h.Ops, id, func(op history.Op, id uint64) int { return int(op.ID) - int(id) }); known && h.Ops[i].Outcome == history.OK {
+		i, known := slices.BinarySearchFunc(h.Ops, id, func(op history.Op, id uint64) int { return int(op.ID) - int(id) })
+		if known && h.Ops[i].Outcome == history.OK {
 			positions = slices.DeleteFunc(positions, func(p uint64) bool { return p <= through })
 		}
 		positions = append(positions, through)
@@ -74,7 +76,8 @@ func readPositions(h *history.History, read *history.Op, marks []*history.Applie
 
 // isPage tells whether a read shows exactly the messages after the number through, up to its limit and its rev.
 func isPage(read *history.Op, sent []*history.Applied, through uint64) bool {
-	page, n := read.Result.Seen[0], 0
+	page := read.Result.Seen[0]
+	n := 0 // how many messages of the page have matched
 	for _, r := range sent {
 		if r.Result.Version <= through || r.Result.Rev > read.Result.Rev || uint64(n) == read.Args.Limit {
 			continue

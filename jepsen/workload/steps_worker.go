@@ -48,7 +48,10 @@ func (w *stepWorker) attempt(ctx context.Context) {
 	w.attempts++
 	if turn%2 == 1 {
 		w.complete(ctx, lease)
-	} else if w.runSteps(ctx, lease, 1+w.dice.IntN(stepsPerJob-1)) != nil {
+		return
+	}
+	someSteps := 1 + w.dice.IntN(stepsPerJob-1) // at least one, and never all
+	if values := w.runSteps(ctx, lease, someSteps); values != nil {
 		w.endEarly(ctx, lease, turn/2%earlyEndings)
 	}
 }
@@ -116,10 +119,11 @@ func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int)
 		}
 	case byCancelling:
 		w.send(ctx, history.Cancel, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
-			return w.run.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
+			const withDependents = false
+			return w.run.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, withDependents))
 		})
 		return
-	case byForgettingAStep:
+	case byForgettingAStep: // a step that is stored without a value is forgotten
 		w.store(ctx, attemptHolder{w.loop, lease.For()}, &boardpb.StepValue{Name: stepName(0)})
 	case byFailing:
 	}

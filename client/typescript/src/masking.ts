@@ -3,19 +3,23 @@ import { unescape as unquote } from "node:querystring";
 import { stripVTControlCharacters } from "node:util";
 
 const LEAST_BYTES = 8; // A shorter value would also match ordinary words and numbers.
+// The name of a variable marks it as secret if it matches SECRET_PART or SECRET_WORD, and not PUBLIC_NAME.
 const SECRET_PART = /KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK/i;
 const SECRET_WORD = /(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$/i;
 const PUBLIC_NAME = /^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$/i;
+// Finds a setting such as password=… within a value. Its groups capture what follows the = in double quotes, single quotes or braces.
+// A bare value is captured twice, because its end is not known: once up to a semicolon, and once up to the first space, & or semicolon.
 const SECRET_SETTING =
   /(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *(?="([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))/gi;
 const URL_PASSWORD = /:\/\/[^\s/:]*:([^\s/"]+)@/g;
 
 export function secretsIn(environment: Record<string, string | undefined>): string[] {
+  // RAFTBOARD_MASK names further secret variables, with * as a wildcard.
   const patterns = (environment.RAFTBOARD_MASK ?? "").split(/[\s,]+/);
-  const added = new RegExp(`^(${patterns.map((one) => one.replace(/\W/g, (c) => (c === "*" ? ".*" : `\\${c}`))).join("|")})$`, "i");
+  const namedByUser = new RegExp(`^(${patterns.map((one) => one.replace(/\W/g, (c) => (c === "*" ? ".*" : `\\${c}`))).join("|")})$`, "i");
   const values = Object.entries(environment).flatMap(([name, value = ""]) => {
     const looksSecret = SECRET_PART.test(name) || SECRET_WORD.test(name);
-    const isSecret = (looksSecret && !PUBLIC_NAME.test(name)) || added.test(name);
+    const isSecret = (looksSecret && !PUBLIC_NAME.test(name)) || namedByUser.test(name);
     return isSecret ? [value, ...jsonStrings(value)].flatMap((text) => [text, ...passwords(text)]) : passwords(value);
   });
   // Each line counts too, because a job may log a private key line by line.
@@ -50,7 +54,8 @@ export function masked(colored: string, secrets: readonly string[]): string {
   for (const secret of secrets.filter(Boolean)) {
     for (let at = text.indexOf(secret); at >= 0; at = text.indexOf(secret, at + 1)) spans.push([at, at + secret.length]);
   }
-  let [shown, from] = ["", 0];
+  let shown = "";
+  let from = 0; // The text before this offset is already in `shown`, or masked.
   for (const [start, end] of spans.sort((a, b) => a[0] - b[0])) {
     if (start >= from) shown += `${text.slice(from, start)}***`;
     from = Math.max(from, end);

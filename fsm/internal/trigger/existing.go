@@ -49,8 +49,9 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	}
 }
 
-// visit posts the item for one record; f is nil if the record gets no item. If the commit must end first, visit stores in the
-// trigger where the next commit goes on, and returns false.
+// visit posts the item for one record; f is nil if the record gets no item. key and number are the record's position in the walk.
+// The number is a version or a message's number, or 0 if the key is enough. If the commit must end first, visit stores that
+// position in the trigger, so that the next commit goes on there, and returns false.
 func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
 	if f != nil {
 		f.Lineage = lineageOf(c.x, f, c.trigger.Event)
@@ -71,20 +72,20 @@ func (c *catchUp) writes() {
 		if !strings.HasPrefix(key, prefix) {
 			return false
 		}
-		// These items are not units of work. They are the versions that made up the key's value before the trigger was added.
-		items := c.x.ItemsBefore(key, c.trigger.Rev)
+		// These versions made up the key's value before the trigger was added.
+		versions := c.x.ItemsBefore(key, c.trigger.Rev)
 		if planted.Bug("M62") { // a bug that fault tests can turn on: it also takes versions newer than the trigger
-			items = c.x.ItemsBefore(key, c.x.Rev())
+			versions = c.x.ItemsBefore(key, c.x.Rev())
 		}
 		if key == c.trigger.FromKey {
-			items = items.Slice(items.Find(c.trigger.FromNumber), items.Len())
+			versions = versions.Slice(versions.Find(c.trigger.FromNumber), versions.Len())
 		}
-		if !c.on.Match(key) || items.Len() == 0 {
+		if !c.on.Match(key) || versions.Len() == 0 {
 			return c.visit(key, 0, nil)
 		}
-		for i := 0; i < items.Len() && !c.stopped; i++ {
+		for i := 0; i < versions.Len() && !c.stopped; i++ {
 			// What a trigger has posted fires no trigger.
-			if e := items.At(i); e.Triggered {
+			if e := versions.At(i); e.Triggered {
 				c.visit(key, e.Version, nil)
 			} else {
 				c.visit(key, e.Version, &boardpb.Firing{Ref: state.EntryRef(e), Key: key, Author: e.Author, Value: e.Value, Source: e.Source, Attachments: e.Attachments})

@@ -110,7 +110,9 @@ func store(x *state.Txn, f *boardpb.Firing) {
 func Advance(x *state.Txn) {
 	defer x.TakeNewEvents()
 	x.Budget().Spend(budget.Read)
-	p, found := poster{x: x, mayDiscard: true}, false
+	p := poster{x: x, mayDiscard: true}
+	found := false // whether any item is owed
+	// The memory of the firings does not count meanwhile, so that it cannot keep their own items from fitting.
 	x.WithoutFirings(func() {
 		x.Firings(func(f *boardpb.Firing) bool {
 			found = true
@@ -123,7 +125,7 @@ func Advance(x *state.Txn) {
 	}
 	stuck := p.full && p.posted == 0
 	if stuck {
-		x.Discard() // keep the old history that was dropped to make room, since that did not help
+		x.Discard() // the failed post may have dropped old history to make room; undo that, since it did not help
 	}
 	x.FollowUpTriggers(found && !stuck)
 }
@@ -146,5 +148,6 @@ func (p *poster) postOwed(f *boardpb.Firing) bool {
 
 // mayGoOn tells whether the commit may take another record. It always may take its first, so that it makes progress.
 func (p *poster) mayGoOn() bool {
-	return p.posted+p.passed == 0 || p.posted < itemsPerCommit && !p.x.Budget().Spent()
+	isFirst := p.posted+p.passed == 0
+	return isFirst || p.posted < itemsPerCommit && !p.x.Budget().Spent()
 }

@@ -7,7 +7,7 @@ const (
 	PausedByImport  = "import"
 )
 
-// Why a due time has no item yet.
+// Why a schedule has not yet posted the item that is due.
 const (
 	HeldUpByLastItem  = "last_item"
 	HeldUpByFullBoard = "full"

@@ -30,7 +30,8 @@ func readerObject(row *wirepb.ReaderRow) Object {
 
 // Trace shows what a record cites, what cites it, and who read it.
 func Trace(rev uint64, t *wirepb.TraceAnswer) Object {
-	self := Entry(t.GetEntry(), false)
+	const withValue = false
+	self := Entry(t.GetEntry(), withValue)
 	AddMark(&self, t.GetMark())
 	o := Obj("rev", rev, "record", self, "rows", Each(t.GetRows(), traceRow), "readers", Each(t.GetReaders(), readerObject))
 	o.AddSet("next", t.GetNext())

@@ -10,23 +10,25 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// sizeForm is a constant: a number, and a unit that may be empty.
+// sizeForm is a constant: its groups are the number, the unit's letter (k, m, g or t), and the i of a binary unit.
 var sizeForm = lazyregexp.New(`^(\d{1,20}(?:\.\d{1,20})?) ?(?i:([kmgt])(i)?)?[bB]?$`)
 
 // ParseSize reads a number of bytes, such as 4096, 200KB or 1.5GiB. KB, MB, GB and TB count in thousands,
 // KiB, MiB, GiB and TiB in 1,024s, and the B may be left out. A part of a byte is dropped.
 func ParseSize(text string) (uint64, error) {
 	m := sizeForm.FindStringSubmatch(text)
-	if m == nil || m[2] == "" && strings.Contains(m[1], ".") {
+	isFractionWithoutUnit := m != nil && m[2] == "" && strings.Contains(m[1], ".")
+	if m == nil || isFractionWithoutUnit {
 		return 0, fmt.Errorf("%q is not a size such as 4096, 512KiB or 2GiB", text)
 	}
-	size, _ := new(big.Rat).SetString(m[1]) // the form admits only numbers
+	number, letter, isBinary := m[1], m[2], m[3] != ""
+	size, _ := new(big.Rat).SetString(number) // the form admits only numbers
 	step := big.NewRat(1000, 1)
-	if m[3] != "" {
+	if isBinary {
 		step.SetInt64(1024)
 	}
 	// The index is the unit's power: 1 for k, up to 4 for t, and 0 without a unit.
-	for range strings.Index("_kmgt", strings.ToLower(m[2])) {
+	for range strings.Index("_kmgt", strings.ToLower(letter)) {
 		size.Mul(size, step)
 	}
 	whole := new(big.Int).Quo(size.Num(), size.Denom())
@@ -44,7 +46,8 @@ func Size(n uint64) string {
 	if n < 1024 {
 		return fmt.Sprintf("%d B", n)
 	}
-	names, unit, i := []string{"KiB", "MiB", "GiB", "TiB"}, uint64(1024), 0
+	names := []string{"KiB", "MiB", "GiB", "TiB"}
+	unit, i := uint64(1024), 0 // unit is the number of bytes in one names[i]
 	for n/unit >= 1024 && i < len(names)-1 {
 		unit, i = unit*1024, i+1
 	}

@@ -23,10 +23,10 @@ type Run struct {
 // RunsOf returns a page of runs in the order of their keys. It looks at each key that the page spans.
 func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, next string, r *boardpb.Result) {
 	items, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
-	if r != nil && pattern != "" {
+	if r != nil && pattern != "" { // only a pattern that the caller gave can be refused
 		return nil, "", r
 	}
-	rest := "**"
+	rest := "**" // the pattern's part behind the first two segments, which applies within each run
 	if segments := strings.SplitN(pattern, "/", 3); len(segments) == 3 {
 		rest = segments[2]
 	}
@@ -41,9 +41,10 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 		}
 		counts := b.CountStatuses(run.Prefix(), run.Match)
 		counts.Pattern = run.String()
-		removed, atMost, _ := b.Removed(run)
-		began, ended := timesOf(b, run, atMost == 0)
-		runs, after = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended, removed}), name
+		removedAtLeast, removedAtMost, _ := b.Removed(run)
+		began, ended := timesOf(b, run, removedAtMost == 0)
+		runs = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended, removedAtLeast})
+		after = name
 	}
 	return runs, "", nil
 }
@@ -52,18 +53,21 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 // because retention removes items, and not every run has a series in that history. hasAllItems says that no item of the run was removed.
 func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended int64) {
 	b.DayHistory(run, func(series *boardpb.DaySeries, _ []byte, within bool) {
-		if within {
+		if within { // the series has counted only items of this run
 			began, ended = series.BeganWallMs, series.EndedWallMs
 		}
 	})
-	// known says that the start can be known at all. Without a series, a removed item may have been the first.
-	known, hasSeries, pending := began > 0 || hasAllItems, began > 0, false
+	hasSeries := began > 0
+	canKnowStart := hasSeries || hasAllItems // without a series, a removed item may have been the first
+	pending := false
 	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
 		isEarliestGrant := l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began)
-		if known && isEarliestGrant {
+		if canKnowStart && isEarliestGrant {
 			began = l.AcquiredWallMs
 		}
-		ended, pending = max(ended, l.EndedWallMs), pending || l.Pending()
+		ended = max(ended, l.EndedWallMs)
+		pending = pending || l.Pending()
+		// One pending item shows that the run has not ended. If the series has also given the start, the walk can stop.
 		return !pending || !hasSeries
 	})
 	if pending {

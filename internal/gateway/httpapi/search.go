@@ -38,9 +38,10 @@ func selectValues(q *request, in *struct {
 }) (jsonform.Object, error) {
 	found, read, err := q.board.Find(q.ctx, &wirepb.FindQuery{Text: in.Text, Pattern: in.Pattern, Member: in.Member, Offset: in.Offset,
 		Limit: min(cmp.Or(in.Limit, defaultPageSize), maxPageSize), Select: &wirepb.Selection{Where: in.Where, Order: in.Order, Distinct: in.Distinct}}, client.ReadOptions{})
+	const withValue = true
 	page := make([]jsonform.Object, len(found.GetHits()))
 	for i, hit := range found.GetHits() {
-		page[i] = jsonform.Entry(hit.Entry, true)
+		page[i] = jsonform.Entry(hit.Entry, withValue)
 		jsonform.AddMark(&page[i], hit.Mark)
 		if hit.Score > 0 {
 			page[i].Add("score", hit.Score)
@@ -106,12 +107,14 @@ func getCounts(q *request, in *reading) (jsonform.Object, error) {
 		return nil, err
 	}
 	head := board.GetHead()
-	settings, queues, without := jsonform.EffectiveSettings(head.GetSettings()), []jsonform.Object{}, []string{}
+	settings := jsonform.EffectiveSettings(head.GetSettings())
+	queues := []jsonform.Object{}
 	for i, space := range settings.GetNamespaces() {
 		if jsonform.ModeWord(space.Mode) == "leased" {
 			queues = append(queues, jsonform.Counts(board.Counts[i]))
 		}
 	}
+	without := []string{} // the features that the board has turned off
 	for _, feature := range settings.GetWithout() {
 		without = append(without, jsonform.EnumWord(feature.String(), "SURFACE_"))
 	}

@@ -54,13 +54,16 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	case len(in.Keys) > 0 || in.Wait > 0 || in.Since != "":
 		return showOutcomes(ctx, a, in)
 	}
-	b, statuses := a.board(), strings.Fields(cmp.Or(in.Status, "held ready"))
+	b := a.board()
+	statuses := strings.Fields(cmp.Or(in.Status, "held ready"))
+	// Each function in reads fills in some of these variables, and a.all runs them.
 	var queue *wirepb.QueueAnswer
-	var own, team, after lines
+	var own, team lines
 	pages, hasMore := make([][]*wirepb.LeaseRow, len(statuses)), make([]bool, len(statuses))
 	me := a.startPrincipal(ctx)
 	reads := []func() error{func() (err error) {
-		if queue, _, err = b.QueueWithSums(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{}); in.Pattern == "" && limitedToKeys(err) {
+		queue, _, err = b.QueueWithSums(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
+		if in.Pattern == "" && limitedToKeys(err) {
 			return badInput("you cannot read all of this board, so pattern must name the items that you work on")
 		}
 		return err
@@ -68,7 +71,9 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	for i, status := range statuses {
 		page := claimsInput{Pattern: in.Pattern, Status: status, After: in.After}
 		reads = append(reads, func() (err error) {
-			if pages[i], hasMore[i], err = itemsOf(ctx, b, page, ""); err == nil && status == "held" && len(pages[i]) > 0 {
+			const anyHolder = ""
+			pages[i], hasMore[i], err = itemsOf(ctx, b, page, anyHolder)
+			if err == nil && status == "held" && len(pages[i]) > 0 {
 				own, err = a.ownLeases(ctx, b, page, me, pages[i], hasMore[i])
 			}
 			return err
@@ -80,22 +85,26 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	if err := a.all(reads...); err != nil {
 		return nil, err
 	}
-	out, items := append(lines{describeCounts(queue)}, own...), append(describeSums(queue), describeRules(queue.GetRules())...)
+	out := append(lines{describeCounts(queue)}, own...)
+	fenced := append(describeSums(queue), describeRules(queue.GetRules())...) // may hold text of other agents, so it is shown as data
+	var nextCalls lines
 	if in.Status == "" && queue.GetCounts().GetDelayed() > 0 {
 		out[0] += heldUpRemark(ctx, b, in.Pattern)
 	}
 	for i, rows := range pages {
 		for _, row := range rows {
-			items.add("%s", describeItem(row, row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)))
+			renewed := row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)
+			fenced.add("%s", describeItem(row, renewed))
 		}
 		if hasMore[i] {
-			after.add("For more, call bb_claims with %sstatus %s and after %s", repeated("pattern %s", in.Pattern), statuses[i], rows[len(rows)-1].Lease.Key)
+			nextCalls.add("For more, call bb_claims with %sstatus %s and after %s",
+				repeated("pattern %s", in.Pattern), statuses[i], rows[len(rows)-1].Lease.Key)
 		}
 	}
-	if len(items) > 0 {
-		out.add("%s", modeltext.Fence(items.String()))
+	if len(fenced) > 0 {
+		out.add("%s", modeltext.Fence(fenced.String()))
 	}
-	return ok("%s", slices.Concat(out, team, after))
+	return ok("%s", slices.Concat(out, team, nextCalls))
 }
 
 // limitedToKeys reports whether a read was refused because the credential reaches only some keys, so that a narrower
@@ -163,11 +172,13 @@ const statusBytes, leaseLineBytes = 10_000, 70
 
 // itemsOf reads one page of the items of a status. The board filters by state, and a state may have several statuses.
 func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string) (rows []*wirepb.LeaseRow, more bool, err error) {
+	// A status that is not also the name of a state belongs to the state free, except for cancelled.
 	state := cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)
 	if in.Status == "cancelled" {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	room := statusBytes
+	// The first read asks for just enough rows. If too many of them have another status, the later reads ask for far more.
 	for after, limit := in.After, uint32(pageRows+1); ; limit = 1000 {
 		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: []boardpb.LeaseState{state},
 			After: after, Limit: limit}, client.ReadOptions{})
@@ -216,11 +227,10 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	for _, row := range rows {
 		if l := row.Lease; loop == "" || l.Loop == loop {
 			out.add("you hold %s (generation %d), lease: %s", l.Key, l.Generation, lease.HandleOf(b, l))
-			// Once an item's Git changes are offered for merging, offeredText tells the agent to stop. That is meant
-			// only for the agent that a worker started for the item, and not for other sessions of the same name.
 			if a.Item == nil {
-				continue
+				continue // no worker has started this agent for an item, so the notice below is not meant for it
 			}
+			// Once an item's Git changes are offered for merging, offeredText tells the item's agent to stop.
 			if offered, err := a.hasOffered(ctx, row); err != nil {
 				return nil, err
 			} else if offered {

@@ -2,7 +2,7 @@ package profile
 
 import "strings"
 
-// FoldName makes a system's user name fit: DOMAIN\Jane.Doe becomes jane-doe.
+// FoldName turns a user name of the operating system into a valid name on the board: DOMAIN\Jane.Doe becomes jane-doe.
 func FoldName(s string) string {
 	if i := strings.LastIndexAny(s, `\/`); i >= 0 {
 		s = s[i+1:]

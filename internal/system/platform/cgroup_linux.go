@@ -18,13 +18,15 @@ func cgroupLimit(root fs.FS) (limit uint64) {
 		if len(group) < 3 {
 			continue
 		}
+		controllers, groupPath := group[1], group[2]
+		// The line of version 2 names no controllers. Of the lines of version 1, only that of the memory controller matters.
 		kind, files := "cgroup2", []string{"memory.max", "memory.high"}
-		if hasMemory(group[1]) {
+		if hasMemory(controllers) {
 			kind, files = "cgroup", []string{"memory.limit_in_bytes", "memory.stat"}
-		} else if group[1] != "" {
+		} else if controllers != "" {
 			continue
 		}
-		for _, dir := range cgroupDirs(string(mounts), kind, group[2]) {
+		for _, dir := range cgroupDirs(string(mounts), kind, groupPath) {
 			for _, file := range files {
 				text, _ := fs.ReadFile(root, path.Join(".", dir, file)) // the top group has no limit
 				if n, err := limitIn(file, string(text)); err == nil && (limit == 0 || n < limit) {
@@ -54,19 +56,21 @@ func cgroupDirs(mountinfo, kind, group string) (dirs []string) {
 		if len(mount) < 5 || len(system) < 3 {
 			continue
 		}
+		fsType, options := system[0], system[2]
 		// Version 1 mounts a hierarchy for each controller, and only that of the memory has the limit.
-		if system[0] != kind || kind == "cgroup" && !hasMemory(system[2]) {
+		if fsType != kind || kind == "cgroup" && !hasMemory(options) {
 			continue
 		}
-		top, at := strings.TrimSuffix(mount[3], "/"), mount[4]
+		top := strings.TrimSuffix(mount[3], "/") // the highest group that this mount shows
+		mountPoint := mount[4]
 		below, inside := strings.CutPrefix(group+"/", top+"/")
 		if !inside {
 			below = ""
 		}
 		for dir := path.Clean("/" + below); dir != "/"; dir = path.Dir(dir) {
-			dirs = append(dirs, at+dir)
+			dirs = append(dirs, mountPoint+dir)
 		}
-		dirs = append(dirs, at)
+		dirs = append(dirs, mountPoint)
 	}
 	return dirs
 }

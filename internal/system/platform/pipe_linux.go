@@ -12,8 +12,10 @@ import (
 // either end is closed. The kernel has no event for an empty pipe, so it polls.
 func AwaitDrained(writeEnd syscall.Conn) error {
 	pipe, err := writeEnd.SyscallConn()
-	for unread, pause := 1, 10*time.Microsecond; err == nil && unread > 0; pause = min(2*pause, 5*time.Millisecond) {
-		closed := pipe.Control(func(fd uintptr) {
+	unread := 1 // the bytes in the pipe; any positive number starts the loop
+	pause := 10 * time.Microsecond
+	for err == nil && unread > 0 {
+		closedErr := pipe.Control(func(fd uintptr) {
 			if unread, err = unix.IoctlGetInt(int(fd), unix.TIOCINQ); unread == 0 {
 				return
 			}
@@ -23,7 +25,8 @@ func AwaitDrained(writeEnd syscall.Conn) error {
 				err = syscall.EPIPE
 			}
 		})
-		err = cmp.Or(closed, err)
+		err = cmp.Or(closedErr, err)
+		pause = min(2*pause, 5*time.Millisecond)
 	}
 	return err
 }

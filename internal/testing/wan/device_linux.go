@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openDevice creates a TUN device, which lasts until its file is closed.
+// openDevice creates a TUN device and moves it into a network namespace. The device lasts until its file is closed.
 func openDevice(namespace string) (*os.File, error) {
-	// The kernel picks a free name here, and the device gets its real one when it moves.
+	// The kernel picks a free name here, and the device gets its real name when it moves into the namespace.
 	request, err := unix.NewIfreq("newwan%d")
 	if err != nil {
 		return nil, err

@@ -14,14 +14,17 @@ const ColorBytes = 2 << 10
 var colorCode = lazyregexp.New(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
 
 // Mask replaces the secrets in a text.
-func (l List) Mask(text string) string { return string(l.Scan(text, false).Masked(0, len(text))) }
+func (l List) Mask(text string) string {
+	const more = false
+	return string(l.Scan(text, more).Masked(0, len(text)))
+}
 
 // Longest is how many bytes before a part of a stream Scan must see, to find the secrets that reach into the part.
 func (l List) Longest() int {
 	if len(l) == 0 {
 		return 0
 	}
-	return len(l[0])
+	return len(l[0]) // the longest secret comes first
 }
 
 // Text is a text whose secrets have been found.
@@ -43,11 +46,11 @@ func (l List) Scan(text string, more bool) Text {
 	// searched without them.
 	if len(l) > 0 && strings.Contains(text, "\x1b") {
 		plain, origin := withoutColors(text)
-		colored, settled := l.find(plain, more)
-		for _, s := range colored {
+		foundInPlain, settledInPlain := l.find(plain, more)
+		for _, s := range foundInPlain {
 			found = append(found, span{origin(s.start), origin(s.end-1) + 1})
 		}
-		t.Settled = min(t.Settled, max(origin(settled), len(text)-l.Longest()-ColorBytes))
+		t.Settled = min(t.Settled, max(origin(settledInPlain), len(text)-l.Longest()-ColorBytes))
 	}
 	slices.SortFunc(found, func(a, b span) int { return a.start - b.start })
 	for _, s := range found {
@@ -60,6 +63,8 @@ func (l List) Scan(text string, more bool) Text {
 	return t
 }
 
+// find returns every occurrence of a secret. If the text may go on and ends in the start of a secret, settled is the offset of the
+// earliest such start. Otherwise it is the text's length.
 func (l List) find(text string, more bool) (found []span, settled int) {
 	settled = len(text)
 	for _, secret := range l {
@@ -84,15 +89,18 @@ func (l List) find(text string, more bool) (found []span, settled int) {
 // original.
 func withoutColors(text string) (string, func(int) int) {
 	var plain []byte
-	var cuts []int
-	from, dropped := 0, []int{0}
+	var cuts []int      // the offsets in plain at which a code was removed
+	dropped := []int{0} // dropped[n] is the number of bytes in the first n codes
+	from := 0
 	for _, code := range colorCode.FindAllStringIndex(text, -1) {
-		plain, from = append(plain, text[from:code[0]]...), code[1]
-		cuts, dropped = append(cuts, len(plain)), append(dropped, from-len(plain))
+		plain = append(plain, text[from:code[0]]...)
+		from = code[1]
+		cuts = append(cuts, len(plain))
+		dropped = append(dropped, from-len(plain))
 	}
 	return string(plain) + text[from:], func(at int) int {
-		codes, _ := slices.BinarySearch(cuts, at+1)
-		return at + dropped[codes]
+		codesBefore, _ := slices.BinarySearch(cuts, at+1)
+		return at + dropped[codesBefore]
 	}
 }
 

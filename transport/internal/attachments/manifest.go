@@ -112,9 +112,11 @@ func (s *Service) getManifest(ctx context.Context, name string) (m manifest, _ e
 	if json.Unmarshal(text, &sealed) != nil || sealed.Checksum != manifestChecksum(name, sealed.Manifest) || json.Unmarshal(sealed.Manifest, &m) != nil {
 		return m, errDamaged
 	}
-	if slices.ContainsFunc(m.Parts, func(p part) bool {
-		return path.Base(p.Name) != p.Name || p.Size > partBytes || uint64(len(p.Blocks)) != (p.Size+blockBytes-1)/blockBytes
-	}) {
+	isMalformed := func(p part) bool {
+		blocksNeeded := (p.Size + blockBytes - 1) / blockBytes
+		return path.Base(p.Name) != p.Name || p.Size > partBytes || uint64(len(p.Blocks)) != blocksNeeded
+	}
+	if slices.ContainsFunc(m.Parts, isMalformed) {
 		return m, errDamaged
 	}
 	return m, nil
@@ -138,7 +140,8 @@ func (s *Service) removeParts(ctx context.Context, at place, prefix string) erro
 	return concurrent.Each(len(objects), callsAtOnce, func(i int) error { return s.Store.Remove(ctx, at.part(objects[i].Name)) })
 }
 
-// removeUpload deletes the bytes of an upload that the log has discarded, unless they are another cluster's.
+// removeUpload deletes the bytes of an upload that the log has discarded, unless they are another cluster's. sum is the
+// SHA-256 of the file. If it is "", only the parts are deleted, and no manifest.
 func (s *Service) removeUpload(ctx context.Context, at place, sum string) error {
 	if at.owner != s.clusterID() {
 		return nil

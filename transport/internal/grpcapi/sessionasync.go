@@ -39,9 +39,9 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 	if s.MayDeclare(n, cmd) || cmd.GetBoardCreate() != nil { // Service.Apply adjusts their namespaces
 		return false
 	}
-	here := n.IsLeader()
+	isLeader := n.IsLeader()
 	leader, term := "", uint64(0)
-	if !here {
+	if !isLeader {
 		if leader, term = n.Leader(); leader == "" || leader == c.Member.Self.Id {
 			return false
 		}
@@ -65,7 +65,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 		if c.knowsAttachments && s.MayClaimAttachments(cmd) {
 			cmd.TakesAttachments = true
 		}
-		if !here { // on the leader, Enqueue makes this check
+		if !isLeader { // on the leader, Enqueue makes this check
 			refused = fsm.Check(cmd)
 		}
 	}
@@ -74,7 +74,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 	case refused != nil:
 		s.Leave()
 		c.refuseCommand(request.Id, cmd, refused)
-	case here:
+	case isLeader:
 		c.async.begin(n, a)
 	default:
 		c.Metrics.Forwarded()
@@ -161,9 +161,12 @@ func (c *session) collectAnswers(ctx context.Context) {
 	if len(done) == 0 {
 		return
 	}
-	s, known, now := c.Service, c.Member.Leader(), time.Now()
+	s := c.Service
+	knownLeader := c.Member.Leader()
+	now := time.Now()
 	for _, a := range done {
-		leader, took := cmp.Or(a.leader, known), now.Sub(a.began)
+		leader := cmp.Or(a.leader, knownLeader)
+		took := now.Sub(a.began)
 		if a.query != nil {
 			s.Leave()
 			answer := c.answerOfGet(a)
@@ -230,6 +233,7 @@ func (c *session) abandonAsync() {
 // nextLinkCheck returns a channel that says when to call waitForLink. It is nil if no call could be waiting for a slow link
 // between the nodes.
 func (c *session) nextLinkCheck() <-chan time.Time {
+	// c.waiting has the calls that the node holds until something happens. They do not wait for a link.
 	if c.inFlight() == len(c.waiting) {
 		return nil
 	}
@@ -242,7 +246,7 @@ func (c *session) waitForLink() {
 		return
 	}
 	c.async.extend()
-	if c.packs {
+	if c.packs { // only a client that takes several answers in one message gets this notice
 		c.ready = append(c.ready, &wirepb.SessionResponse{Forwarding: true})
 	}
 }

@@ -35,7 +35,7 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 	b.Triggers(func(t *boardpb.Trigger) bool {
 		s := schedule.StatusOf(b, t, time.Now().UnixMilli())
 		byRev[t.Rev] = &wirepb.TriggerRow{Trigger: t, Next: s.Next, HeldUp: s.HeldUp, HeldUpSinceMs: s.HeldUpSinceMs}
-		if t.Stall.GetCause() != "" && !t.Stall.Notified {
+		if owesNotice := t.Stall.GetCause() != "" && !t.Stall.Notified; owesNotice {
 			byRev[t.Rev].Waiting = 1
 		}
 		for _, r := range rules {
@@ -62,6 +62,7 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 		if items, _ := state.ParsePattern(row.Trigger.Post + "*"); b.Scope().Overlaps(on) || b.Scope().Overlaps(items) {
 			row.Trigger = proto.CloneOf(row.Trigger)
 			row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // the caller may not be allowed to see the key in FromKey
+			// A schedule is judged by the key of its last item. If it has none yet, a made-up key under its prefix stands in.
 			if s := row.Trigger.Schedule; s != nil && !b.Scope().Reaches(cmp.Or(row.Trigger.Progress.LastItem, row.Trigger.Post+"1")) {
 				s.Value = nil // the schedule's value is the input of items that the caller may not read
 			}

@@ -54,5 +54,7 @@ func (s *Selection) Set(x *Index, id uint32, part Part) {
 	}
 	// Searched is the highest bit, so the division gives 1 if it is set, and otherwise 0.
 	more := int(part/Searched) - int(s.parts[id]/Searched)
-	s.parts[id], s.documents, s.words = part, s.documents+more, s.words+more*int(x.lengths[id])
+	s.parts[id] = part
+	s.documents += more
+	s.words += more * int(x.lengths[id])
 }

@@ -130,7 +130,8 @@ func (w *segmentWriter) add(e entry) {
 	if w.file == nil {
 		most = memoryPageBytes
 	}
-	if w.size-w.startOf(len(w.pages))+len(e.word)+len(e.postings) > most {
+	openPageBytes := w.size - w.startOf(len(w.pages))
+	if openPageBytes+len(e.word)+len(e.postings) > most {
 		w.endPage()
 		if len(w.data) >= chunkBytes {
 			w.write()
@@ -139,7 +140,8 @@ func (w *segmentWriter) add(e entry) {
 	w.data = binary.LittleEndian.AppendUint32(w.data, e.family)
 	w.data = append(binary.AppendUvarint(w.data, uint64(len(e.word))), e.word...)
 	w.data = append(binary.AppendUvarint(w.data, uint64(len(e.postings))), e.postings...)
-	w.size, w.lastFamily = w.written+len(w.data), e.family
+	w.size = w.written + len(w.data)
+	w.lastFamily = e.family
 }
 
 func (w *segmentWriter) endPage() {
@@ -189,7 +191,7 @@ func (r *segmentReader) seek(s *segment, family uint32) {
 	for r.to < len(s.pages) && s.pages[r.to].lastFamily == family {
 		r.to++
 	}
-	r.to = min(r.to+1, len(s.pages))
+	r.to = min(r.to+1, len(s.pages)) // the next page ends in a later family, but may begin with this one
 }
 
 // next returns false at the end, and after an error.
@@ -204,8 +206,9 @@ func (r *segmentReader) next() bool {
 		}
 	}
 	data := r.unread
-	length, at := varintAt(data, 4)
-	r.family, r.word = binary.LittleEndian.Uint32(data), data[at:at+int(length)]
+	r.family = binary.LittleEndian.Uint32(data)
+	length, at := varintAt(data, 4) // behind the four bytes of the family
+	r.word = data[at : at+int(length)]
 	length, at = varintAt(data, at+int(length))
 	r.postings, r.unread = data[at:at+int(length)], data[at+int(length):]
 	return true

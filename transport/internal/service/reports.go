@@ -51,7 +51,8 @@ func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) *boardp
 	if !HasReport(c) {
 		return c
 	}
-	b, _ := s.boardForHook(ctx, c, false)
+	const linearizable = false
+	b, _ := s.boardForHook(ctx, c, linearizable)
 	logsOff := b != nil && !b.Settings().GetKeepLogs()
 	if !logsOff && s.Hooks.BeforeWrite == nil {
 		return c
@@ -103,6 +104,7 @@ func (s *Service) judgeReports(ctx context.Context, c *boardpb.Command, b *state
 		s.judgeReports(ctx, c, b, reports[len(reports)/2:])
 		return
 	}
+	// The hook has failed, or has rejected the only report.
 	for _, a := range reports {
 		dropOutput(a)
 		a.Progress, a.Rejected = nil, true
@@ -124,8 +126,9 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 	if b != nil {
 		stored = b.AttemptLog(a.Key, a.Generation).GetOutput()
 	}
-	add("stdout", withOverlap(logtail.Stream(stored, true), logtail.Stream(a.Output, true)))
-	add("stderr", withOverlap(logtail.Stream(stored, false), logtail.Stream(a.Output, false)))
+	const stdout, stderr = true, false
+	add("stdout", withOverlap(logtail.Stream(stored, stdout), logtail.Stream(a.Output, stdout)))
+	add("stderr", withOverlap(logtail.Stream(stored, stderr), logtail.Stream(a.Output, stderr)))
 	add("progress", []byte(a.GetProgress()))
 	if len(texts) == 0 {
 		return nil

@@ -84,16 +84,20 @@ def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -
     route = request.path.partition("/")[0]
     # `legal` is the name without its forbidden characters. `target` becomes the key or pattern that needs a namespace.
     # `role` is the refused argument: "to" is the queue of post_to, "key" is a key, and any other is a pattern.
-    folder, is_wild = legal.partition("*")[0].rstrip("/"), "*" in legal
+    folder = legal.partition("*")[0].rstrip("/")
+    is_wild = "*" in legal
     is_folder = not is_wild and ("/" not in legal or name.endswith(("/", ":")))
-    target, advice = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
+    target = legal
+    advice = "" if legal == name else f"write {legal!r} instead of {name!r}"
     if role == "to":
         target = f"{folder}/new"
     elif role != "key":
         if is_folder:
-            target, advice = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
+            target = f"{legal}/**"
+            advice = f"write the pattern '{legal}/**' instead of {name!r}"
     elif request.path == "items" and (is_wild or is_folder):
-        target, advice = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
+        target = f"{folder}/new"
+        advice = f"add an item to the queue with `board.post_to({folder!r}, value)`"
     elif is_wild:
         advice = {
             ("GET", "keys"): f"read all that match with `[entry for entry in board.entries({legal!r})]`",

@@ -11,8 +11,8 @@ from ._errors import Error, RateLimited, Unavailable
 from ._records import Object, millis
 from ._request import Request
 
-QUIET_WAIT = 3.0
-POLL_TIME = 20.0
+QUIET_WAIT = 3.0  # The seconds of the first poll. Only after it is the cause of a wait logged.
+POLL_TIME = 20.0  # The seconds of each later poll.
 
 
 def deadline_after(timeout: float | None) -> float:
@@ -40,10 +40,12 @@ class WaitCalls(Client):
         has the same key.
         """
         # `told` has the causes of waiting that need no further warning. A running item needs none at all.
-        told, patience, failures = {"running"}, QUIET_WAIT, 0
+        told = {"running"}
+        poll_time = QUIET_WAIT
+        failures = 0
         while True:
             try:
-                answer = await self._poll_result(key, max(0, min(patience, deadline - now())), since)
+                answer = await self._poll_result(key, max(0, min(poll_time, deadline - now())), since)
             # An outage counts as a poll that timed out. Raising NotDone would tell the caller that it may post again.
             except (Unavailable, RateLimited) as error:
                 answer = {"outcome": "timeout", "field": "outage", "message": f"{key} cannot be read: {error.message}"}
@@ -64,7 +66,8 @@ class WaitCalls(Client):
             if cause not in told:
                 told.add(cause)
                 log.warning("still waiting: %s", message)
-            since, patience = answer.get("rev") or since, POLL_TIME
+            since = answer.get("rev") or since
+            poll_time = POLL_TIME
 
     async def _poll_result(self, key: str, wait: float, since: int | None) -> Object:
         request = Request("GET", f"results/{key}", query={"wait_ms": millis(wait), "since": since}, wait=wait)

@@ -128,8 +128,10 @@ def _rate_json(rate: str | tuple[int, float] | int) -> Object:
         return {"count": rate[0], "per_ms": millis(rate[1])}
     if not (isinstance(rate, str) and (parts := _RATE.fullmatch(rate.strip()))):
         raise ValueError(f'{rate!r} is not a rate: write "100/m", "5/10s" or (grants, seconds), or 0 for no limit')
-    per_ms = Decimal(parts[2] or 1) * _UNIT_MS.get(parts[3], _UNIT_MS[parts[3][0]])
-    return {"count": int(parts[1]), "per_ms": math.ceil(per_ms)}
+    grants, units, unit = parts.groups()
+    unit_ms = _UNIT_MS.get(unit, _UNIT_MS[unit[0]])  # A longer name, such as "minute", is known by its first letter.
+    per_ms = Decimal(units or 1) * unit_ms
+    return {"count": int(grants), "per_ms": math.ceil(per_ms)}
 
 
 def _amounts_text(amounts: str | Mapping[str, float | str | None] | None) -> str | None:
@@ -147,8 +149,11 @@ class RuleCalls(Client):
         """End the pause of exactly this pattern. A warning is logged if another rule still pauses its items."""
         rules = await self._set_rule(pattern, reason, paused=False)
         _warn_of("pauses them", pattern, [rule for rule in rules if rule.paused])
-        for spent in ((rule.pattern, budget.text) for rule in rules for budget in rule.budgets if budget.stops):
-            log.warning("%s has spent its budget %s, so its items do not start: raise it with limit_queue", *spent)
+        spent = "%s has spent its budget %s, so its items do not start: raise it with limit_queue"
+        for rule in rules:
+            for budget in rule.budgets:
+                if budget.stops:
+                    log.warning(spent, rule.pattern, budget.text)
         return rules
 
     async def limit_queue(
@@ -178,7 +183,9 @@ class RuleCalls(Client):
             raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
         rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, fair=fair, **amounts)
-        removes_running, removes_rate = running == 0, per_time and not per_time["count"]
+        # If the call has removed a limit, warn of the other rules that still have such a limit.
+        removes_running = running == 0
+        removes_rate = per_time and not per_time["count"]
 
         def still_limits(rule: Rule) -> bool:
             limits_running = removes_running and rule.max_running

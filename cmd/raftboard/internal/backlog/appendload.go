@@ -46,14 +46,19 @@ type load struct {
 
 	ofOtherFolder []string // the refs of entries that seem to come from another folder of the same name
 
-	rowsOfKey                    int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
-	added, existing, invalidated int
+	rowsOfKey int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
+
+	added       int // the rows that this load has appended
+	existing    int // the rows that this load has found on the board
+	invalidated int // the existing rows whose entries are invalidated
 }
 
+// row returns the append for row i. Its source names the input and the line, and is cut in the middle if it is too long.
 func (l *load) row(i int) (*boardpb.Append, error) {
 	item, err := l.file.Item(i)
 	source := strings.TrimSuffix(strings.TrimSuffix(l.common.Source, "/")+"/"+item.GetSource(), "/")
-	if source = fmt.Sprintf("%s:%d", strings.ToValidUTF8(source, "\ufffd"), l.file.Line(i)); len(source) > state.MaxText {
+	source = fmt.Sprintf("%s:%d", strings.ToValidUTF8(source, "\ufffd"), l.file.Line(i))
+	if len(source) > state.MaxText {
 		const half = state.MaxText/2 - len("…")
 		source = strings.ToValidUTF8(source[:half]+"…"+source[len(source)-half:], "")
 	}
@@ -79,7 +84,8 @@ func (l *load) prepare(ctx context.Context) (err error) {
 			return refusedAt(row, err)
 		}
 		bytes := state.EntryBytes(&boardpb.Entry{Key: row.Key, Value: row.Value, Source: row.Source})
-		l.versions[row.Key], sizes[i] = 0, size{uint32(bytes), uint32(check.inMemory(bytes, row.Value))}
+		l.versions[row.Key] = 0
+		sizes[i] = size{uint32(bytes), uint32(check.inMemory(bytes, row.Value))}
 		pattern.add(row.Key)
 	}
 	l.keys = slices.Sorted(maps.Keys(l.versions))
@@ -131,11 +137,14 @@ func refusedAt(row *boardpb.Append, err error) error {
 // those that exist, which saves a read for each new key. If the listing fails, as for a token that does not
 // reach the pattern, it returns all keys.
 func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
-	// The condition never changes: with few keys, the loop is skipped.
-	for after := ""; len(l.keys) > cli.ListPage; {
+	if len(l.keys) <= cli.ListPage {
+		return l.keys
+	}
+	after := ""
+	for {
 		page, _, err := l.board.List(ctx, pattern, cli.ListPage, after, client.ReadOptions{})
 		if err != nil {
-			break
+			return l.keys
 		}
 		for _, item := range page.Items {
 			if _, ours := l.versions[item.Key]; ours {
@@ -147,7 +156,6 @@ func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
 			return used
 		}
 	}
-	return l.keys
 }
 
 // catchUp reads what some distinct keys have gained since they were last read or written.
@@ -206,6 +214,7 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	ref := fmt.Sprintf("%s@%d", e.Key, e.Version)
 	invalidated := slices.ContainsFunc(marks, func(m *boardpb.Mark) bool { return m.Invalidation != nil && strings.TrimPrefix(m.Ref, "kv:") == ref })
 	rest, sameName := strings.CutPrefix(e.Source, strings.TrimSuffix(l.common.Source, "/"))
+	// A source goes on with ":LINE" after the name of a file, and with "/FILE" after that of a folder.
 	fromThisInput := sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard
 	i, found := l.file.Find(e.Key, e.Value)
 	if l.folder != nil && (found || !invalidated) {
@@ -213,7 +222,8 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	}
 	switch {
 	case found && !l.onBoard[i]:
-		l.onBoard[i], l.existing = true, l.existing+1
+		l.onBoard[i] = true
+		l.existing++
 		if invalidated {
 			l.invalidated++
 		}
@@ -250,8 +260,8 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 		if b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
 		}
-		// Stop if an earlier batch already has this row's key.
-		if err != nil || cmp.Or(batchOf[row.Key], b) != b {
+		keyIsInEarlierBatch := batchOf[row.Key] != nil && batchOf[row.Key] != b
+		if err != nil || keyIsInEarlierBatch {
 			return all, keys, err
 		}
 		if batchOf[row.Key] == nil {
@@ -259,13 +269,16 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 			if version := l.versions[row.Key]; version > 0 {
 				guard.Test = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: row.Key, Version: version}}
 			}
-			batchOf[row.Key], keys, b.txn.Guards = b, append(keys, row.Key), append(b.txn.Guards, guard)
+			b.txn.Guards = append(b.txn.Guards, guard)
+			batchOf[row.Key] = b
+			keys = append(keys, row.Key)
 		}
 		most--
 		if len(b.rows) == 0 {
 			all = append(all, b)
 		}
-		b.rows, b.txn.Ops = append(b.rows, i), append(b.txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}})
+		b.rows = append(b.rows, i)
+		b.txn.Ops = append(b.txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: row}})
 	}
 	return all, keys, nil
 }
@@ -274,7 +287,10 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 // because the refusal of a validation hook does not name the row.
 func (l *load) send(ctx context.Context) error {
 	const rowsAtOnce = batchesAtOnce * state.MaxTxn
-	for from, most, lastWrite := 0, rowsAtOnce, time.Now(); ; l.showProgress() {
+	from := 0          // the board has all rows before this one
+	most := rowsAtOnce // the most rows to send in the next round
+	lastWrite := time.Now()
+	for {
 		batches, keys, err := l.nextBatches(from, most)
 		if err != nil || len(batches) == 0 {
 			return err
@@ -285,13 +301,17 @@ func (l *load) send(ctx context.Context) error {
 		})
 		for _, b := range batches {
 			for n, written := range b.result.GetResults() {
-				l.versions[written.Key], l.onBoard[b.rows[n]], l.added = written.Version, true, l.added+1
+				l.versions[written.Key] = written.Version
+				l.onBoard[b.rows[n]] = true
+				l.added++
 			}
 		}
 		from = batches[0].rows[0]
+		// A case that leaves err nil lets the loop go on with the rows that the board still lacks.
 		switch refused, isRefusal := errors.AsType[*exitcode.Refused](err); {
 		case err == nil:
-			most, lastWrite = min(most+1, rowsAtOnce), time.Now()
+			most = min(most+1, rowsAtOnce)
+			lastWrite = time.Now()
 		case !isRefusal || refused.Result.Code == boardpb.Code_CODE_UNAVAILABLE: // no row is at fault, so err ends the load
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 			before := l.existing
@@ -304,9 +324,11 @@ func (l *load) send(ctx context.Context) error {
 			}
 		case l.rowsOfKey > state.MaxTxn && (refused.Result.Code == boardpb.Code_CODE_NOT_ACTIVE || refused.Result.Code == boardpb.Code_CODE_LIMIT_TXN):
 			// The cluster does not take so many rows of one key in a transaction.
-			l.rowsOfKey, err = state.MaxTxn, nil
+			l.rowsOfKey = state.MaxTxn
+			err = nil
 		case most > 1:
-			most, err = (len(batches[0].rows)+1)/2, nil
+			most = (len(batches[0].rows) + 1) / 2
+			err = nil
 		case refused.Result.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && time.Since(lastWrite) < l.flags.post.WaitForRoom:
 			err = concurrent.Sleep(ctx, min(time.Second, l.flags.post.WaitForRoom))
 		default:
@@ -315,5 +337,6 @@ func (l *load) send(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		l.showProgress()
 	}
 }

@@ -63,11 +63,13 @@ func (c *valueColumns) whole() []string {
 func (c *valueColumns) fieldHeaders(taken map[string]bool) (headers []string) {
 	for _, field := range c.fields {
 		name := field
+		// A name with a prefix must also differ from the plain names of the other fields.
 		for taken[strings.ToLower(render.CSVText(name))] || name != field && slices.Contains(c.fields, name) {
 			name = c.name + "." + name
 		}
 		header := render.CSVText(name)
-		taken[strings.ToLower(header)], headers = true, append(headers, header)
+		taken[strings.ToLower(header)] = true
+		headers = append(headers, header)
 	}
 	return headers
 }

@@ -21,7 +21,9 @@ import (
 // awaitResults prints the results once nothing more can happen, and fails unless all items are done.
 func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
 	// The first read is no part of the wait, so a wrong address fails at once, and even the shortest wait sees a finished queue.
-	queue, _, err := b.QueueWithFeeders(ctx, pattern, 0, client.ReadOptions{})
+	// Feeders are unfinished items whose completion makes triggers post items of the pattern.
+	const postedAtAnyTime = 0
+	queue, _, err := b.QueueWithFeeders(ctx, pattern, postedAtAnyTime, client.ReadOptions{})
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -116,11 +118,12 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 			causes = append(causes, row.Lease)
 		}
 	}
-	text, first := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue)), ""
+	text := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue))
+	firstKey := ""
 	for _, item := range causes[:min(len(causes), namedReasons)] {
 		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, item.Status().Word(), render.Safe(cli.StuckReason(item)))
-		first = cmp.Or(first, item.Key)
+		firstKey = cmp.Or(firstKey, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,
-		Hint: a.console.Hint("--all prints every item with its reason; see how to get one moving: {why $key}", cmp.Or(first, "KEY"))}
+		Hint: a.console.Hint("--all prints every item with its reason; see how to get one moving: {why $key}", cmp.Or(firstKey, "KEY"))}
 }

@@ -69,13 +69,14 @@ func newCellReader(book *excelize.File) (*cellReader, error) {
 		code := codes[id]
 		if kind := kindOf(id, code); kind != "" {
 			code = fmt.Sprintf(`"%s";"%[1]s";"%[1]s"`, kind)
-			// Every other format is dropped, unless it is all zeros: a format such as 00000 gives an id its leading zeros.
-		} else if len(code) < 2 || strings.Trim(code, "0") != "" {
+		} else if padsWithZeros := len(code) >= 2 && strings.Trim(code, "0") == ""; !padsWithZeros {
+			// Drop the format. Only one such as 00000 is kept, because it gives an id its leading zeros.
 			styles.CellXfs.Xf[i].NumFmtID = nil
 			continue
 		}
 		if !replaced[id] {
-			replaced[id], formats = true, fmt.Appendf(formats, "<numFmt numFmtId='%d' formatCode='%s'/>", id, code)
+			replaced[id] = true
+			formats = fmt.Appendf(formats, "<numFmt numFmtId='%d' formatCode='%s'/>", id, code)
 		}
 	}
 	styles.NumFmts = nil // its type is not exported, so only the decoder can make a new one
@@ -155,7 +156,7 @@ func (c *cellReader) text(line int, stored, formatted string) string {
 		return formatted
 	case math.Abs(number) <= lastDay && isTimeKind(kind):
 		return c.timeText(number, kind)
-	case strings.TrimLeft(formatted, "0") == strings.TrimLeft(stored, "0"):
+	case strings.TrimLeft(formatted, "0") == strings.TrimLeft(stored, "0"): // the format has only added leading zeros
 		return formatted
 	}
 	if math.Abs(number) >= 1e15 {

@@ -32,6 +32,7 @@ func (g *Globals) Secure() (func() (*tls.Config, error), error) {
 	if g.login.caOwner == nil {
 		return files.Fresh(g.serverName), nil
 	}
+	// caOwner is the saved login to which the CA file belongs.
 	secure, err := g.login.caOwner.FollowTLS(files.Fresh(g.serverName))
 	if err != nil {
 		return nil, ProfileError(err)

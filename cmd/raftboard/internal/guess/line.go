@@ -87,6 +87,7 @@ func (l *Line) Words() []string {
 	if l.lead != "" {
 		words, args = append(words, l.lead, args[0]), args[1:]
 	}
+	// An argument that begins with a dash would pass for a flag. So it moves behind "--", with all arguments that follow it.
 	afterDashes := l.child
 	if i := slices.IndexFunc(args, isDashed); i >= 0 {
 		args, afterDashes = args[:i], slices.Concat(args[i:], l.child)
@@ -108,10 +109,10 @@ func isDashed(word string) bool { return len(word) > 1 && word[0] == '-' }
 func (l *Line) Quoted() string {
 	text, before := "raftboard", ""
 	for _, word := range l.Words() {
-		// name is the word before this one, such as --token, by which the method shown judges whether this one is a secret. It is left
-		// empty for a long flag and for a subcommand of token, which are no secrets.
+		// A word is hidden if the word before it names a secret. But a long flag is no secret, and neither is a subcommand of token.
 		name := before
-		if isOurs := strings.HasPrefix(word, "--") && before != "--token"; isOurs || l.is("token "+word) {
+		isLongFlag := strings.HasPrefix(word, "--") && before != "--token"
+		if isLongFlag || l.is("token "+word) {
 			name = ""
 		}
 		text += " " + l.shown(name, word)
@@ -130,6 +131,7 @@ func (l *Line) Quoted() string {
 	return text
 }
 
+// shown returns a word quoted for the shell, or a placeholder if the word must be hidden. name is the flag or key whose value the word is.
 func (l *Line) shown(name, word string) string {
 	if flag, given, joined := strings.Cut(word, "="); joined && strings.HasPrefix(flag, "--") {
 		return l.shown(name, flag) + "=" + l.shown(flag, given)

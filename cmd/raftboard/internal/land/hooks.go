@@ -72,7 +72,7 @@ func (c *clone) messageHooks() []string {
 }
 
 // tryMessageHooks runs the message hooks on the last commit message, but without the work, and returns their refusal.
-// That separates the two causes, because such a hook may look at the files as well as the message.
+// Such a hook may look at the files as well as the message, so this shows which of the two it has refused.
 func (a *attempt) tryMessageHooks(ctx context.Context, base string) (refusal, err error) {
 	for _, name := range a.clone.messageHooks() {
 		if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
@@ -145,13 +145,14 @@ func (h *sideHooks) run(push func() error) error {
 // repeatIfDisturbed runs a check or a push of the landing line. If that fails while another item's pre-push hook ran, it runs
 // a second time, and all such hooks wait meanwhile.
 func (a *attempt) repeatIfDisturbed(ctx context.Context, operation func() error) error {
-	before := a.sideHooks.ended.Load()
+	endedBefore := a.sideHooks.ended.Load()
 	err := operation()
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	// With parallel checks, the user has declared that tests can run side by side.
-	disturbed := a.ParallelChecks <= 1 && a.sideHooks.begun.Load() != before && a.clone.hasPushHook()
+	// If more pushes have begun by now than had ended before the operation, one of them overlapped it. That does no harm with parallel
+	// checks, by which the user has declared that tests can run side by side.
+	disturbed := a.ParallelChecks <= 1 && a.sideHooks.begun.Load() != endedBefore && a.clone.hasPushHook()
 	if !disturbed {
 		return err
 	}

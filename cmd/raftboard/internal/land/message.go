@@ -33,7 +33,8 @@ func titleOf(input []byte) string {
 	return line
 }
 
-// fillTemplate shortens the title so that the subject has at most 72 characters, if the template leaves room.
+// fillTemplate puts the key and the title into the template of a commit message. It shortens the title so that the subject has at most
+// 72 characters, but never to fewer than 20.
 func fillTemplate(template, key, title string) string {
 	title = plainText(title)
 	if template == "" {
@@ -74,8 +75,9 @@ func message(id attemptID, texts ...string) string {
 		trailers = append(trailers, trailerForm.FindAllString(strings.ReplaceAll(end, "\nBREAKING CHANGE", "\nBREAKING-CHANGE"), -1)...)
 		body.WriteString(strings.TrimSpace(strings.TrimSuffix(text, end)) + "\n\n")
 	}
-	return fmt.Sprintf("%s\n%s\n%s: %s\n%s: %d\n", cmp.Or(strings.TrimSpace(body.String()), "Complete "+id.Key), strings.Join(without(trailers, nil), ""),
-		itemTrailer, id.Key, generationTrailer, id.Generation)
+	prose := cmp.Or(strings.TrimSpace(body.String()), "Complete "+id.Key)
+	distinctTrailers := strings.Join(without(trailers, nil), "") // each trailer begins with a line break
+	return fmt.Sprintf("%s\n%s\n%s: %s\n%s: %d\n", prose, distinctTrailers, itemTrailer, id.Key, generationTrailer, id.Generation)
 }
 
 func cut(text string, characters int) string {

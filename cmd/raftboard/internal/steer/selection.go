@@ -22,8 +22,9 @@ passes over the others, and the command then exits with 6. It exits with 0 if no
 
 // An action is what cancel, retry or edit does to the items that it selects.
 type action struct {
-	verb, past        string
-	byDefault, others statuses // others: those that only --status selects
+	verb, past string   // such as "cancel" and "cancelled"
+	byDefault  statuses // the statuses that the action selects without --status
+	others     statuses // the further statuses that --status may name
 
 	apply func(context.Context, *client.Board, client.Selection) (client.Steered, error)
 	// remarks, if set, returns text to print after the count of changed items.
@@ -119,7 +120,8 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	if err != nil {
 		return err
 	}
-	progress, items := a.console.NewProgressLine(), s.Selection
+	progress := a.console.NewProgressLine()
+	items := s.Selection
 	items.Progress = func(total client.Steered) { progress.Update("%s so far", act.summary(s, total)) }
 	if act.mayRestart {
 		// unfinishedChildren runs now, before the change. Only the note is deferred.
@@ -217,7 +219,8 @@ func (a *app) leftOut(act action, s selection, total client.Steered) error {
 	if len(reasons) == 0 {
 		return nil
 	}
-	failure.Msg, failure.Hint = act.verb+s.tense(" left out ", " would leave out ")+strings.Join(reasons, ", and "), strings.Join(hints, "; ")
+	failure.Msg = act.verb + s.tense(" left out ", " would leave out ") + strings.Join(reasons, ", and ")
+	failure.Hint = strings.Join(hints, "; ")
 	return &failure
 }
 
@@ -238,7 +241,8 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 		a.console.Suggest("note: no item matches {word $pattern}\nhint: {queue-list} shows where there are items", s.Pattern)
 	case s.isKey() && holds == "1 "+act.past:
 		a.console.Warn("note: %s is %s already", s.Pattern, act.past)
-	case s.isKey() && act.verb == "retry": // only --dependents takes a key of any status
+	// A retry refuses a key with the wrong status, unless it has --dependents. So this retry has looked for dependents, and found none.
+	case s.isKey() && act.verb == "retry":
 		a.console.Warn("note: no item keeps an earlier result of %s", s.Pattern)
 		a.console.Warn("note: that leaves out a job that has waited for it and is done")
 		if others := act.others.present(counts); len(others) > 0 {

@@ -75,7 +75,9 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		return err
 	}
 	if own := a.ownInbox(); f.Name == "" && !f.Questions {
-		f.Job, f.HeldBy, f.AfterHeld = own.Job, own.HeldBy, f.After
+		// The caller's own inbox also holds the messages to its job's item, or to the items that its loop holds.
+		f.Job, f.HeldBy = own.Job, own.HeldBy
+		f.AfterHeld = f.After
 	}
 	atOnce := f.InboxOptions
 	// The first read does not wait. A waiting read keeps trying through an outage, so it would hide a wrong address.
@@ -117,10 +119,13 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if len(rows) == 0 {
 		return a.console.Out.Print(view)
 	}
-	last, next := numberOf(rows[len(rows)-1]), "repeat the command"
+	last := numberOf(rows[len(rows)-1])
+	howToGoOn := "repeat the command"
 	readsOwnUnread := !f.Questions && f.Name == "" && f.After == nil
 	if f.peek || !readsOwnUnread || a.console.Out.Form == render.FormName {
-		next, err = fmt.Sprintf("continue with --after %d", last), a.console.Out.Print(view)
+		// Nothing is marked as read, so the same command would show the same messages again.
+		howToGoOn = fmt.Sprintf("continue with --after %d", last)
+		err = a.console.Out.Print(view)
 	} else {
 		err = a.deliver(view, func() error {
 			_, err := cli.Settled(b.MarkPageRead(ctx, got, last))
@@ -131,7 +136,7 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		return err
 	}
 	if got.GetMore() > 0 {
-		a.console.Warn("there are more messages: %s", next)
+		a.console.Warn("there are more messages: %s", howToGoOn)
 	}
 	if f.Questions && !a.console.Out.Machine() {
 		if len(rows) == 1 {
@@ -146,20 +151,23 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 // readInbox joins pages until it has opts.Limit messages or all of them.
 func readInbox(ctx context.Context, b *client.Board, opts client.InboxOptions) (all *wirepb.InboxAnswer, rev uint64, err error) {
 	all = &wirepb.InboxAnswer{}
-	for limit := opts.Limit; ; {
+	limit := opts.Limit // for all pages together
+	for {
 		opts.Limit = min(limit-uint32(len(all.Rows)), inboxPage)
 		page, read, err := b.Inbox(ctx, opts)
 		if err != nil {
 			return nil, 0, err
 		}
-		all.Rows, all.More, all.ReadThrough = append(all.Rows, page.GetRows()...), page.GetMore(), page.GetReadThrough()
+		all.Rows = append(all.Rows, page.GetRows()...)
+		all.More, all.ReadThrough = page.GetMore(), page.GetReadThrough()
 		all.Job, all.Held = page.GetJob(), page.GetHeld()
 		isComplete := all.More == 0 || len(page.GetRows()) == 0 || uint32(len(all.Rows)) >= limit
 		// The inbox of each held item has a read position of its own, so one number cannot continue such a page.
 		if isComplete || len(all.Held) > 0 {
 			return all, read.Rev, nil
 		}
-		opts.After, opts.Wait = new(numberOf(all.Rows[len(all.Rows)-1])), 0
+		opts.Wait = 0
+		opts.After = new(numberOf(all.Rows[len(all.Rows)-1]))
 		opts.AfterHeld = opts.After
 	}
 }

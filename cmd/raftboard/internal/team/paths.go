@@ -42,7 +42,8 @@ func (a *app) boardPaths(args []string, literal bool) ([]string, error) {
 		}
 		for _, name := range workpath.Composed(names) {
 			if name = path.Clean(name); !seen[name] {
-				paths, seen[name] = append(paths, name), true
+				seen[name] = true
+				paths = append(paths, name)
 			}
 		}
 	}
@@ -54,8 +55,9 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// mayBeOwn tells whether a hint may suggest acting as a lock's holder. The agents of one worker share a name, and such a
-// hint would show them the way around each other's locks.
+// mayBeOwn tells whether a hint may suggest acting as a lock's holder. It must not if the lock belongs to a job's item, or if this
+// process runs in a job, where RAFTBOARD_KEY is set. The agents of one worker share a name, and such a hint would show them the way
+// around each other's locks.
 func mayBeOwn(l *boardpb.PathLock) bool {
 	return l.GetItem() == "" && cli.Getenv("RAFTBOARD_KEY") == ""
 }

@@ -7,6 +7,7 @@ import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
 import { age, badge, card, empty, filters, html, refLink, show, table, tabs } from "../widgets.js";
 
+// The key "" is the default tab, "10 minutes".
 /** @type {Record<string, number>} */
 const WINDOWS_MS = { "1 minute": 60000, "": 600000, "1 hour": 3600000 };
 const PROCESSES_SHOWN = 200;
