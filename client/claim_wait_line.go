@@ -10,6 +10,7 @@ import (
 )
 
 // This file decides how a claim waits: on the board while that has room for it, and otherwise by polling.
+// Its functions pass a second context, work, on to Loop.submit. When work ends, whatever the claim was granted is let go.
 
 const (
 	// maxWaitsPerPattern is how many claims of one Board handle may wait on the board for the same pattern. The board limits the
@@ -72,7 +73,7 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 		if !stoppedEarly || stringFrom(ctx, identityKey) != "" {
 			return ans, cmd, nil
 		}
-		cmd = waiting(cmd, waitOf(cmd))
+		cmd = waiting(cmd, waitOf(cmd)) // a copy with the same wait
 		cmd.GetClaimNext().After = ans.result.Next
 	}
 }
@@ -87,16 +88,19 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	if wait == 0 {
 		return ans, err
 	}
-	cause, until := awaitedIn(ctx), time.Now().Add(wait)
-	// passes tells that what is in the claim's way may go by itself. cause remembers the first such obstacle.
+	cause := awaitedIn(ctx) // remembers the first obstacle that the claim waits for
+	until := time.Now().Add(wait)
+	// An answer "passes" if what is in the claim's way may go away by itself.
 	for err == nil && passes(ans.result) {
 		cause.begin(ans.result)
-		if ans, err = l.waitInLine(ctx, work, cmd, last, until, ans.result.Open); err != nil || !lapsed(ans.result) {
+		ans, err = l.waitInLine(ctx, work, cmd, last, until, ans.result.Open)
+		if err != nil || !lapsed(ans.result) {
 			break
 		}
 		// The wait got a grant, but the grant ended before it was confirmed. It came while this program was suspended or cut off, or
 		// a newer takeover has ended it. Claim again, but do not take the key from its new holder.
-		if cmd = waiting(cmd, 0); cmd.GetClaim() != nil {
+		cmd = waiting(cmd, 0) // a copy that does not wait
+		if cmd.GetClaim() != nil {
 			cmd.GetClaim().Takeover = false
 		}
 		ans, last, err = l.search(ctx, work, cmd)

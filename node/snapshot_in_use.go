@@ -22,16 +22,17 @@ func (s steadySnapshots) finishDespiteReaders(id string, err error) error {
 			err = platform.Rename(rename.Old, rename.New)
 		}
 	}
-	_, missing := os.Stat(filepath.Join(s.dir, id))
-	onlyRemovalFailed := missing == nil && platform.IsInUse(err)
+	_, statErr := os.Stat(filepath.Join(s.dir, id))
+	isRenamed := statErr == nil
+	onlyRemovalFailed := isRenamed && platform.IsInUse(err)
 	if err != nil && !onlyRemovalFailed {
 		return err
 	}
 	return s.removeOutdated()
 }
 
-// removeOutdated also finds a snapshot that was half removed, which the library no longer lists.
-// One that is still in use stays until the next time.
+// removeOutdated removes the snapshots that are older than the kept ones. That includes a half-removed one, which the library
+// no longer lists. A snapshot that is still in use stays until the next time.
 func (s steadySnapshots) removeOutdated() error {
 	// The folders are read before the list of snapshots, so that none of them is newer than that list.
 	folders, err := os.ReadDir(s.dir)

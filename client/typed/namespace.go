@@ -59,8 +59,10 @@ func (b *Board) explainUndeclared(ctx context.Context, err error, key string, us
 	return err
 }
 
-// explainMisfit names the key or the function to use instead of a refused one.
+// explainMisfit changes the hint of r if the key has the wrong mode or is malformed. The new hint names the function or the key
+// to use instead.
 func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse) {
+	// In a refusal for the wrong mode, Field is the mode that the key has.
 	writer := map[string]string{"shared": "typed.Mutate", "single": "typed.Mutate", "append": "typed.Append"}[r.Field]
 	if r.Code == boardpb.Code_CODE_WRONG_MODE && writer != "" {
 		r.Hint, r.HintWording = fmt.Sprintf("write %s with %s, or choose a key with another first segment", r.Key, writer), nil
@@ -70,12 +72,13 @@ func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse
 	if r.Field != "key" || escaped || mend.Key(key) == key {
 		return
 	}
-	// The key is written in the style of another store, such as user:1. mend.Of reports whether it has found a key that would work.
-	if fix, cleared := mend.Of(ctx, b.board, mend.Call{Verb: mend.Verb(use.verb), Key: key, HasVersion: true}); cleared {
+	// The key is written in the style of another store, such as user:1. mend.Of looks for a key that would work.
+	if fix, found := mend.Of(ctx, b.board, mend.Call{Verb: mend.Verb(use.verb), Key: key, HasVersion: true}); found {
 		r.Hint, r.HintWording = b.onThisBoard(fmt.Sprintf("%s, so use %q%s", r.Hint, fix.Key, firstDeclare(fix))), nil
 	}
 }
 
+// firstDeclare returns the end of a hint that says which namespace to add first, or "" if the fix needs none.
 func firstDeclare(fix mend.Fix) string {
 	if fix.Pattern == "" {
 		return ""

@@ -38,8 +38,8 @@ func (p *sqlitePlace) add(_ context.Context, text corpus, first, n int) error {
 	for i := range n {
 		sql = fmt.Appendf(sql, "INSERT INTO entries VALUES('%s');\n", strings.ReplaceAll(text.entry(first+i), "'", "''"))
 	}
-	// After the first, large load, the index is merged into one segment, in which searches are fastest.
 	sql = append(sql, "COMMIT;"...)
+	// After the first, large load, the index is merged into one segment, in which searches are fastest.
 	if first == 0 {
 		sql = append(sql, "INSERT INTO entries(entries) VALUES('optimize'); PRAGMA wal_checkpoint(TRUNCATE);"...)
 	}
@@ -48,7 +48,7 @@ func (p *sqlitePlace) add(_ context.Context, text corpus, first, n int) error {
 }
 
 func (p *sqlitePlace) find(_ context.Context, question string) (int, error) {
-	// A question has in capitals the words that raftboard ignores, so they are left out here too.
+	// The words that raftboard's search ignores are written in capitals in a question. They are left out here too.
 	words := slices.DeleteFunc(strings.Fields(strings.TrimSuffix(question, "?")), func(w string) bool { return w == strings.ToUpper(w) })
 	// ORDER BY rank would give the same hits, but takes 50% longer.
 	return p.reader.run(fmt.Sprintf("SELECT rowid, snippet(entries, 0, '', '', '…', 64) FROM entries('%s') ORDER BY bm25(entries) LIMIT %d;", strings.Join(words, " OR "), topHits))
@@ -75,9 +75,10 @@ func (s *sqliteShell) start(ctx context.Context, dir string) error {
 	return err
 }
 
-// run counts the rows that some statements print.
+// run sends some statements, and counts the rows that they print. A last line "end" shows that they have finished.
 func (s *sqliteShell) run(sql string) (rows int, err error) {
-	for _, err = io.WriteString(s.in, sql+"\n.print end\n"); err == nil && s.out.Scan(); rows++ {
+	_, err = io.WriteString(s.in, sql+"\n.print end\n")
+	for ; err == nil && s.out.Scan(); rows++ {
 		if s.out.Text() == "end" {
 			return rows, nil
 		}

@@ -52,7 +52,8 @@ func laneOf(x *state.Txn, c *boardpb.Command) string {
 	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])
 }
 
-// superseded refuses a command if the board remembers a later key of its lane. Appending "\x00" gives the next possible id.
+// superseded refuses a command if the board remembers a later key of its lane. The search for one starts just after the
+// command's own id, which is that id with "\x00" appended.
 func superseded(x *state.Txn, c *boardpb.Command, lane string) *boardpb.Result {
 	if lane == "" || len(x.KeptIDs(lane, identityOf(c)+"\x00", 1)) == 0 {
 		return nil
@@ -74,8 +75,9 @@ func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 			x.DropKept(earlier)
 		}
 	}
-	board, own := x.IdemCount(state.Principal(c.Actor))
-	r.ForgetLane = own >= state.IdemPerPrincipal/crowdedDivisor || board >= state.IdemPerBoard/crowdedDivisor
+	onBoard, ofCaller := x.IdemCount(state.Principal(c.Actor))
+	// On a crowded board, the answer asks the client to send forget_lanes when it is done with the lane.
+	r.ForgetLane = ofCaller >= state.IdemPerPrincipal/crowdedDivisor || onBoard >= state.IdemPerBoard/crowdedDivisor
 }
 
 // ForgetLanes drops the last answers of lanes of the caller. It uses up no revision, and it answers the same

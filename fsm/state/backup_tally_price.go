@@ -30,9 +30,9 @@ func (p *savedPrice) take(r *boardpb.SnapshotRecord) {
 		if v.Entry.Key != p.entryKey {
 			p.entryKey = v.Entry.Key
 			p.records += keyMemory
-			// This is a further version of the same key. If it was written under a lease, it is a result that has pushed an item's
-			// input into the history. Values that are appended to a list replace nothing.
 		} else if v.Entry.Generation > 0 {
+			// This further version of the key was written under a lease, so it is a result that has pushed an item's input
+			// into the history. Other further versions add no fixed price, since a value appended to a list replaces nothing.
 			p.records += historyMemory
 		}
 	case *boardpb.SnapshotRecord_Spared:
@@ -77,7 +77,8 @@ func (p *savedPrice) endLease() {
 // Memory estimates what the named board would count against the memory budget of the cluster c. Take must have seen all
 // records of that board.
 func (t *Tally) Memory(name string, c *boardpb.ClusterRecord) uint64 {
-	p, target := *t.taken.prices[name], State{diskBudget: DiskBudgetOf(c).Bytes}
+	p := *t.taken.prices[name] // a copy, because endLease changes it
+	target := State{diskBudget: DiskBudgetOf(c).Bytes}
 	if p.lease != nil {
 		p.endLease()
 	}

@@ -15,7 +15,7 @@ import (
 // take those items. Such items have sections of their own, so a worker that cannot take them never has to look at them.
 func (q *readyQueue) sectionsWithDiskLimits(claimant string, each func(*section)) {
 	q.steered.Ascend(leaseinfo.DiskMark, func(name string, s *section) bool {
-		audience, _, _ := strings.Cut(name, "\x00")
+		audience, _, _ := strings.Cut(name, "\x00") // the first part of a section's name says who may take its items
 		hasLimits := strings.HasPrefix(audience, leaseinfo.DiskMark)
 		if hasLimits && leaseinfo.InAudience(audience, claimant) {
 			each(s)
@@ -41,6 +41,7 @@ func isLeftToOtherDisks(l *boardpb.Lease) bool { return l.DiskLimits != 0 && isR
 // It reuses one Lease message for all calls. It shows the present items even if b is a read of an earlier rev.
 func (b *Board) ItemsLeftToOtherDisks(from string, each func(key string, l *boardpb.Lease) bool) {
 	if left := treesOf(b).statuses[diskSlot]; left != nil {
-		left.Ascend(from, peeking(each, false))
+		const withLocks = false
+		left.Ascend(from, peeking(each, withLocks))
 	}
 }

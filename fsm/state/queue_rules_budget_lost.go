@@ -43,8 +43,8 @@ func failOf(c *boardpb.Command, key string) *boardpb.Fail {
 }
 
 // onlyLands tells whether the work on a held item is finished and only has to be stored or merged, so that the attempt spends
-// nothing more. A result that is offered for review shows this, because a worker withdraws the offer before it starts another
-// job.
+// nothing more. That holds for a result that is offered for review, because a worker withdraws the offer before it starts
+// another job.
 func (x *Txn) onlyLands(held *boardpb.Lease) bool {
 	v := x.ItemReview(held.Key)
 	betweenJobs := v.GetRefundIfLost() && v.Generation == held.Generation
@@ -72,7 +72,8 @@ func (x *Txn) batchHasReported(v *boardpb.AttemptLog, name string) bool {
 
 // chargeLost charges each budget whose count a lost attempt has not reported.
 func (x *Txn) chargeLost(held *boardpb.Lease) {
-	log, lost := x.AttemptLog(held.Key, held.Generation), &boardpb.LostAttempt{Rev: x.Rev()}
+	log := x.AttemptLog(held.Key, held.Generation)
+	lost := &boardpb.LostAttempt{Rev: x.Rev()}
 	v := &boardpb.AttemptLog{Key: held.Key, Generation: held.Generation, WallMs: x.Wall(),
 		SharesKey: log.GetSharesKey(), SharesGeneration: log.GetSharesGeneration(), Lost: lost}
 	x.changeBudgets(held.Key, func(pattern string, s *boardpb.Spending) {
@@ -134,6 +135,7 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 	}
 }
 
+// undoCharges takes back those charges of the record v whose counts are now reported. It drops a record that has none left.
 func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bool) {
 	replaced := func(c *boardpb.BudgetCharge) bool { return isReported(c.Name) }
 	if !slices.ContainsFunc(v.Lost.Charges, replaced) {
@@ -152,12 +154,13 @@ func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bo
 	if len(rest.Lost.Charges) > 0 {
 		x.PutAttemptLog(rest)
 	} else {
-		logTable.put(x, idOfLog(v), nil, true)
+		const drop = true
+		logTable.put(x, idOfLog(v), nil, drop)
 	}
 }
 
-// undoCharge takes back a charge that was made at a rev. A charge without an amount stands for an unreported attempt. If its rev
-// is before FirstLostRev, it was counted by a budget that has since been removed, and not by s.
+// undoCharge takes back a charge that was made at rev. A charge without an amount stands for an unreported attempt. s has
+// counted only such charges from FirstLostRev on. An earlier one belongs to a budget that has since been removed.
 func undoCharge(s *boardpb.Spending, c *boardpb.BudgetCharge, rev uint64) {
 	if c.Amount > 0 {
 		removeEstimate(s, c.Amount, rev)

@@ -54,10 +54,12 @@ func (x *Txn) LeasesOfWorker(worker string, each func(*boardpb.Lease)) {
 			each(l)
 		}
 	}
+	// A pair is a worker, "\x00", and one of its loops (its sessions on the board).
 	x.b.workers.pairs.Ascend(worker+"\x00", func(pair string) bool {
 		loop, ours := strings.CutPrefix(pair, worker+"\x00")
 		if ours {
-			for _, key := range x.Holdings(loop, MaxLeases, false) {
+			const onlyExpired = false
+			for _, key := range x.Holdings(loop, MaxLeases, onlyExpired) {
 				visit(x.Lease(key))
 			}
 		}

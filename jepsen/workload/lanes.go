@@ -13,6 +13,9 @@ import (
 
 // This file has the scripts of the lanes. A lane is a part of the queue with workers of its own. Its script plays the
 // operator, and tests one feature there, such as a running limit or a rate. steer.go starts the scripts.
+//
+// A script has two contexts. s.load ends when the workers' load does, and s.hard ends later, when the run has to return.
+// s.goesOn(owed) allows another round until s.load ends. A round that is still owed, such as the first, may run until s.hard ends.
 
 // absentWorker is the assignee of items that no worker may take.
 const absentWorker = "nobody"
@@ -185,7 +188,7 @@ func (s *script) drill() {
 
 func (s *script) cancelFirst(lease heldLease) bool {
 	s.post(&boardpb.Item{Needs: []string{lease.Key()}})
-	tally := s.cancel(lease.Key(), true).GetTally()
+	tally := s.cancel(lease.Key(), true).GetTally() // true cancels the dependent too
 	s.complete(s.hard, lease, "")
 	return tally.GetHeld() > 0 && tally.GetDependents() > 0
 }

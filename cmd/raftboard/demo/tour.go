@@ -78,6 +78,7 @@ func (d *demo) breakAndMend(ctx context.Context) error {
 		}},
 		{"the killed node returns and catches up", func() error { return d.cluster.Restart(victim) }},
 		{"a worker is killed and replaced; its item stalls, and another worker takes it", func() error {
+			// Killed workers stay in the list, so the last d.o.Workers entries are the live ones. This is the oldest of those.
 			w := d.workers[len(d.workers)-d.o.Workers]
 			w.Kill()
 			d.o.Say(w.Name, "killed")

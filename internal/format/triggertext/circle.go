@@ -10,8 +10,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Warning returns the first of these that applies to a trigger, or "": the node warns that a queue's rule can hold up the items that it
-// posts, it is a paused schedule, or its own items fire it again. For the last, it names a shortest cycle of triggers.
+// Warning returns the first of these warnings that applies to the named trigger, or "":
+//   - The node warns that a queue's rule can hold up the items that the trigger posts.
+//   - The trigger is a paused schedule.
+//   - The trigger's own items fire it again. This warning names a shortest cycle of triggers.
 func Warning(rows []*wirepb.TriggerRow, name string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), (*wirepb.TriggerRow).GetRemoved)
 	first := slices.IndexFunc(rows, func(row *wirepb.TriggerRow) bool { return row.Trigger.GetName() == name })
@@ -27,14 +29,16 @@ func Warning(rows []*wirepb.TriggerRow, name string) string {
 	// This is a breadth-first search. For each trigger that it has reached, ways holds the chain of names that leads there.
 	ways := map[int]string{first: name}
 	for todo := []int{first}; len(todo) > 0; todo = todo[1:] {
+		current := todo[0]
 		for next, row := range rows {
 			switch {
-			case !fires(rows[todo[0]].Trigger, row.Trigger):
+			case !fires(rows[current].Trigger, row.Trigger):
 			case next == first:
 				return fmt.Sprintf("the trigger %s feeds itself (%s -> %[1]s), so each event leads to more items until one is parked for its depth; "+
-					"if you do not want that, remove it, and post under a prefix that these triggers do not match", name, ways[todo[0]])
+					"if you do not want that, remove it, and post under a prefix that these triggers do not match", name, ways[current])
 			case ways[next] == "":
-				ways[next], todo = ways[todo[0]]+" -> "+row.Trigger.Name, append(todo, next)
+				ways[next] = ways[current] + " -> " + row.Trigger.Name
+				todo = append(todo, next)
 			}
 		}
 	}

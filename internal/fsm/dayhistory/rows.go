@@ -31,7 +31,7 @@ const (
 // Row is one minute of a series.
 type Row [Columns]int64
 
-// MinuteOf is the minute that contains a time.
+// MinuteOf is the minute that contains a time. It rounds up, because a minute is named by its end.
 func MinuteOf(wallMs int64) int64 { return (wallMs + MinuteMs - 1) / MinuteMs }
 
 // ColumnOf is the column that counts a kind of event, or 0.
@@ -74,7 +74,7 @@ func Rows(earlier []byte, newest []int64) iter.Seq[Row] {
 
 // DayBefore encodes, in the form that Rows reads, those rows that lie within the 24 hours before a minute.
 func DayBefore(minute int64, rows iter.Seq[Row]) (earlier []byte) {
-	next := minute - Minutes
+	next := minute - Minutes // the earliest minute that the next row may have, so the rows stay in strict order
 	for row := range rows {
 		if next <= row[Minute] && row[Minute] < minute {
 			next = row[Minute] + 1

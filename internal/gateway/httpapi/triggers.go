@@ -55,10 +55,11 @@ func addTrigger(q *request, in *struct {
 		op.Schedule = s
 	}
 	res, err := q.board.AddTrigger(q.ctx, op)
-	return q.triggerAdded(in.Name, res, err)
+	return q.triggerAnswer(in.Name, res, err)
 }
 
-func (q *request) triggerAdded(name string, res *boardpb.Result, err error) (jsonform.Object, error) {
+// triggerAnswer makes the answer to adding, pausing or resuming a trigger. It reads the triggers to show the new state.
+func (q *request) triggerAnswer(name string, res *boardpb.Result, err error) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -72,12 +73,12 @@ type namedTrigger struct {
 
 func pauseSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
 	res, err := q.board.PauseSchedule(q.ctx, in.Name)
-	return q.triggerAdded(in.Name, res, err)
+	return q.triggerAnswer(in.Name, res, err)
 }
 
 func resumeSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
 	res, err := q.board.ResumeSchedule(q.ctx, in.Name)
-	return q.triggerAdded(in.Name, res, err)
+	return q.triggerAnswer(in.Name, res, err)
 }
 
 func removeTrigger(q *request, in *namedTrigger) (jsonform.Object, error) {

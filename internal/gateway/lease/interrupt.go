@@ -41,9 +41,10 @@ func CancelOnInterrupt(ctx context.Context, b *client.Board, loop, key string) (
 		case <-ctx.Done():
 			return
 		}
-		// The cancellation may overtake the command, and the board then knows no such wait.
+		// The cancellation may overtake the command. The board then knows no such wait and refuses, so this tries again.
 		for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
-			_, err := send(ctx, b, loop, "", &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
+			cancelWait := &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}}
+			_, err := send(ctx, b, loop, "", cancelWait) // "" gives each try a new idempotency key of its own
 			if err == nil || concurrent.Sleep(ctx, delay) != nil {
 				return
 			}

@@ -151,13 +151,15 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 // changes returns the changes of an edit. It also lists their fields for the answer, because an
 // empty value clears a field.
 func (in steerInput) changes() (c client.Changes, fields []string, err error) {
-	// Some MCP clients make a model fill every field. Its empty values must then not clear anything, so we drop them.
-	// We recognize such a call because priority, for, needs and after are all present. But lists that were
-	// filled with [""] arrive here as absent, so we also go by dependents being present, which no edit needs.
+	// Some MCP clients make a model fill every field. The empty values of such a call must not clear anything, so they are
+	// dropped. Such a call has priority and for, and also both needs and after. A list that was filled with [""] arrives here
+	// as absent, so dependents serves as a sign too: no real edit has that field.
 	restFilled := in.Needs != nil && in.After != nil || in.Dependents != nil
 	if in.Priority != nil && in.For != nil && restFilled {
-		in.Needs, in.After = unless(!filled(in.Needs), in.Needs), unless(!filled(in.After), in.After)
-		in.Priority, in.For = unless(*in.Priority == 0, in.Priority), unless(*in.For == "", in.For)
+		in.Needs = unless(!filled(in.Needs), in.Needs)
+		in.After = unless(!filled(in.After), in.After)
+		in.Priority = unless(*in.Priority == 0, in.Priority)
+		in.For = unless(*in.For == "", in.For)
 	}
 	c = client.Changes{Needs: in.Needs, After: in.After, Assignee: in.For, Reason: in.Note}
 	if in.Text != "" {
@@ -209,12 +211,12 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 	} else if n.ChildrenUnknown {
 		out.add("The board did not say whether children of these items are left. To look, call bb_claims.")
 	}
-	passed := n.Forbidden + n.Skipped
+	unchanged := n.Forbidden + n.Skipped // the items that the call has reached but not changed
 	switch {
 	case n.Held > 0 && in.Action != "edit":
 		out.add("It ended %s with their locks. A holder hears of it at its next tool call, and may edit files until then.", counted(n.Held, "lease"))
 	case n.Held > 0:
-		passed += n.Held
+		unchanged += n.Held
 		out.add("It left %s unchanged. Call bb_send to tell the holder, or cancel it, edit it and retry it.", counted(n.Held, "held item"))
 	}
 	if n.Done > 0 {
@@ -228,7 +230,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle or exceed max_rounds. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
 	}
 	retriesOnlyParked := in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0])
-	switch reached := n.Changed + passed; {
+	switch reached := n.Changed + unchanged; {
 	case reached == 0 && n.Dependents+n.Withdrawn > 0: // the selected items were cancelled or sent back already
 	case reached == 0 && retriesOnlyParked:
 		out.add("No parked item matched. For done or cancelled ones, call bb_steer with that status, or with their keys.")

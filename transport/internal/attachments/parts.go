@@ -28,7 +28,8 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(1 + partsAtOnce)
 	group.Go(func() error {
-		buffer, last := make([]byte, min(length, blockBytes)), u.received+length
+		buffer := make([]byte, min(length, blockBytes))
+		last := u.received + length    // the offset at which this call stops
 		earlier := make(chan struct{}) // closed when all earlier parts are durable
 		close(earlier)
 		var checkpointAt time.Time
@@ -37,10 +38,13 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 			if err != nil {
 				return err
 			}
-			// Each part's goroutine waits until the previous part has closed its channel (before), and then closes its own
-			// (done).
-			m, end, before, done := manifest{Parts: u.parts}, u.received, earlier, make(chan struct{})
+			// The goroutine below confirms this part. It runs later, so it needs the upload's state as it is now.
+			m := manifest{Parts: u.parts}
+			end := u.received
 			hashState := u.hash.State()
+			// It waits until the previous part has closed its channel (before), and then closes its own (done).
+			before := earlier
+			done := make(chan struct{})
 			earlier = done
 			group.Go(func() error {
 				select {
@@ -54,7 +58,8 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 				}
 				checkpointIsDue := end == last || end-u.stored >= checkpointBytes || time.Since(checkpointAt) >= time.Second
 				if err == nil && end < u.record.Size && checkpointIsDue {
-					checkpointAt, err = time.Now(), u.putCheckpoint(ctx, m)
+					checkpointAt = time.Now()
+					err = u.putCheckpoint(ctx, m)
 				}
 				if err == nil {
 					close(done)

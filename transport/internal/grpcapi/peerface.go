@@ -141,7 +141,9 @@ func (p *forwardReceiver) flush() error {
 	}
 	leader := p.Member.Leader()
 	for ready := p.ready; len(ready) > 0; {
-		n, size := 1, proto.Size(ready[0])
+		// One message carries n answers: ready[0], with the others in its field More.
+		n := 1
+		size := proto.Size(ready[0])
 		for p.packs && n < len(ready) && n < limits.MaxPacked {
 			size += proto.Size(ready[n]) + limits.PackedExtra
 			if size > limits.MaxPackedBytes {
@@ -154,7 +156,7 @@ func (p *forwardReceiver) flush() error {
 			ready[0].More = slices.Clone(ready[1:n])
 		}
 		for range n {
-			planted.Point("forward-answer")
+			planted.Point("forward-answer") // a test may inject a fault here
 		}
 		if err := p.stream.Send(ready[0]); err != nil {
 			return err

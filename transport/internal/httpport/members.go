@@ -5,6 +5,7 @@ import (
 	"raftboard/internal/network/inprocess"
 )
 
+// ClusterID implements inprocess.Node.
 func (p *Port) ClusterID() (string, *boardpb.Result) {
 	id, _ := p.Member.Identity()
 	if id == "" {
@@ -13,6 +14,8 @@ func (p *Port) ClusterID() (string, *boardpb.Result) {
 	return id, nil
 }
 
+// Members implements inprocess.Node.
 func (p *Port) Members() *inprocess.Members { return p.Member.Roster().HTTP }
 
+// Stopping implements inprocess.Node.
 func (p *Port) Stopping() <-chan struct{} { return p.Member.Draining }

@@ -10,7 +10,7 @@ import (
 
 // Upload implements inprocess.Transfers.
 func (c *inProcessConn) Upload(ctx context.Context, start *wirepb.UploadStart, body io.Reader, send func(*wirepb.UploadResponse) error) *boardpb.Result {
-	own := &wirepb.UploadStart{}
+	own := &wirepb.UploadStart{} // admit copies start into it, so that the node has a request of its own
 	if refused := c.admit(own, start); refused != nil {
 		return refused
 	}

@@ -18,8 +18,8 @@ import (
 // This file answers a query for the output of an item's attempts. A client that follows the output asks again with the offsets
 // that it has reached.
 
-// A worker may still send output for some time after an attempt has ended. If the job has not printed yet, that happens within a
-// second or two, which firstWordsMs covers. Otherwise it can go on until the worker has stopped the job. The job gets 10 s to
+// A worker may still send output for some time after an attempt has ended. The first output of a job comes within a second or
+// two, which firstWordsMs covers. A job that has printed before may go on until the worker has stopped it. The job gets 10 s to
 // stop, which lastWordsMs covers.
 const firstWordsMs, lastWordsMs = 3000, 15_000
 
@@ -69,7 +69,7 @@ func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest
 type streamReader struct {
 	next    uint64 // the offset up to which the client has the output
 	pending []byte // the start of a character or an escape sequence, which the next piece continues
-	midLine bool
+	midLine bool   // the output before next does not end with a line break
 }
 
 // A readMode says in which form a streamReader returns a piece.
@@ -113,14 +113,16 @@ func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.Attempt
 // read returns the part of a stored piece that the client lacks.
 func (r *streamReader) read(stored *boardpb.Output, mode readMode) *wirepb.LogPiece {
 	piece := &wirepb.LogPiece{Stdout: stored.Stdout}
-	if stored.Offset > r.next+uint64(len(r.pending)) {
-		piece.Dropped, *r = stored.Offset-r.next, streamReader{next: stored.Offset}
+	if stored.Offset > r.next+uint64(len(r.pending)) { // the output has a gap, so the reader starts afresh after it
+		piece.Dropped = stored.Offset - r.next
+		*r = streamReader{next: stored.Offset}
 	}
 	data := logtail.From(stored, r.next).Data
 	if skipped := len(stored.Data) - len(data); skipped > 0 {
 		r.midLine = stored.Data[skipped-1] != '\n'
 	}
-	data, r.pending = slices.Concat(r.pending, data), nil
+	data = slices.Concat(r.pending, data)
+	r.pending = nil
 	if mode == asTextSoFar {
 		settled := logtail.Settled(data)
 		data, r.pending = data[:settled], data[settled:]

@@ -92,7 +92,12 @@ func (n news) isFresh() bool {
 // sentBack visits the items whose results the caller wrote, and somebody has sent back for another try. It leaves out the items
 // that the caller's loop (its session) has claimed again, because the answer to that claim has already told the caller.
 func (n news) sentBack(each func(key string) bool) {
-	n.b.SentBack(n.name, n.afterRev, func(key string) bool { return n.loop != "" && n.b.Lease(key).GetLoop() == n.loop || each(key) })
+	n.b.SentBack(n.name, n.afterRev, func(key string) bool {
+		if claimedAgain := n.loop != "" && n.b.Lease(key).GetLoop() == n.loop; claimedAgain {
+			return true
+		}
+		return each(key)
+	})
 }
 
 // lost lists the leases that the caller's loop has lost after afterRev, and has not yet been told of.
@@ -114,7 +119,7 @@ func (n news) planChanges(each func(*boardpb.Entry) bool) {
 	visit := func(k *state.Key) bool {
 		if k != nil && k.NewestRev() > n.afterRev {
 			e := k.Newest()
-			going = n.caller.wrote(e) || each(e)
+			going = n.caller.wrote(e) || each(e) // skips the caller's own writes
 		}
 		return going
 	}

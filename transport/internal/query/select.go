@@ -39,14 +39,15 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	if n := len(q.Select.Order); n > maxOrderPaths {
 		return refusal.BadField("order", fmt.Sprintf("order has %d paths, and the limit is %d", n, maxOrderPaths), "sort by fewer paths")
 	}
-	// A selection that turns out to be large waits for its turn among the large ones, which bounds the node's memory.
+	// A selection that turns out to be large must wait for its turn among the large ones. That bounds the node's memory.
 	var turn largeTurn
 	defer turn.release()
 	var rows []*candidate
 	order := sorter{scan: s, board: all.b, paths: q.Select.Order}
-	cost := len(strings.Join(q.Select.Where, ""))
+	filterBytes := len(strings.Join(q.Select.Where, "")) // the filter adds this to the work on each value
 	looksInside := len(q.Select.Where)+len(q.Select.Order) > 0
 	for r, length := range all.currentValues() {
+		// The scan counts each value as a document, so s.Documents is the number of values before this one.
 		isLarge := s.Documents == manyValues || length > largeValueBytes
 		if isLarge && !turn.take(s.ctx) {
 			return SearchTooSlow()
@@ -63,10 +64,11 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 			}
 			rows = append(rows, &candidate{id: s.Documents, ref: refOf(r.entry), order: order.excerpt(members)})
 		}
-		if !s.spend(cost+length) || q.Text != "" && !s.read(r) {
+		if !s.spend(filterBytes+length) || q.Text != "" && !s.read(r) {
 			return SearchTooSlow()
 		}
-		s.End(s.Matched() && all.isDemoted(r))
+		ranksLast := s.Matched() && all.isDemoted(r)
+		s.End(ranksLast)
 	}
 	order.sort(rows)
 	if s.stopped {
@@ -75,18 +77,22 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	if q.Select.Distinct {
 		rows = slices.DeleteFunc(rows, func(row *candidate) bool { return row.repeats })
 	}
-	// leads is highest for the value that matches the search's words best, and 0 for a value without them.
+	// leads and scores are indexed by a candidate's id. Its lead is higher the better it matches the search's words, and 0
+	// if it has none of them.
 	leads, scores := make([]int, s.Documents), make([]float64, s.Documents)
-	for place, hit := range s.Best(s.Matches + 1) {
+	for place, hit := range s.Best(s.Matches + 1) { // all matches; Best needs a positive number
 		leads[hit.ID], scores[hit.ID] = s.Matches-place, hit.Score
 	}
 	slices.SortStableFunc(rows, func(a, b *candidate) int { return leads[b.id] - leads[a.id] })
 	out := &wirepb.FindAnswer{Total: uint64(len(rows)), Searched: uint64(s.Documents)}
-	for i, size := uint64(q.Offset), 0; i < out.Total && len(out.Hits) < int(cmp.Or(q.Limit, defaultHits)) && size < maxSelectedBytes; i++ {
+	limit := int(cmp.Or(q.Limit, defaultHits))
+	size := 0
+	for i := uint64(q.Offset); i < out.Total && len(out.Hits) < limit && size < maxSelectedBytes; i++ {
 		e := all.b.EntryByRef(rows[i].ref)
 		hit := describeHit(all, record{entry: e})
 		hit.Entry, hit.Score = e, scores[rows[i].id]
-		out.Hits, size = append(out.Hits, hit), size+proto.Size(hit)
+		out.Hits = append(out.Hits, hit)
+		size += proto.Size(hit)
 	}
 	answer.Answer = &wirepb.ReadResponse_Find{Find: out}
 	return nil

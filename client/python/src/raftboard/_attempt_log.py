@@ -59,9 +59,9 @@ class AttemptLog:
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
         self._tail = bytearray()  # The end of the output. Older bytes are dropped, even if they were never sent.
-        # `_rows` holds the rows that a progress bar may still redraw. A timer adds their present state to the log from
-        # time to time. `_rows_shown` counts the bytes that were added so, and `_rows_due` says that the timer runs.
-        self._rows, self._rows_shown, self._rows_due = Rows(), 0, False
+        self._rows = Rows()  # The rows that a progress bar may still redraw. A timer adds their state to the log.
+        self._rows_shown = 0  # How many bytes of the log are such states.
+        self._rows_due = False  # Whether that timer runs.
         self._unsettled = ""  # Text that is held back, because it may be the start of a secret.
         self._printed = self._sent = 0  # How many bytes of output were written, and how many of them are sent.
         self._printed_at = 0.0
@@ -109,8 +109,10 @@ class AttemptLog:
                 self._add(self._rows.write(text))
                 self._changes += bool(self._rows)  # A job that only redraws a bar must not look as if it hung.
                 if self._rows and not self._rows_due:
+                    loop = self._session.engine.loop
                     # Each state of a bar stays in the log, so the pause doubles with each KiB of them.
-                    self._rows_due, loop, pause = True, self._session.engine.loop, 2 ** min(self._rows_shown >> 10, 20)
+                    pause = 2 ** min(self._rows_shown // 1024, 20)
+                    self._rows_due = True
                     loop.call_soon_threadsafe(lambda: loop.call_later(pause, self.show_rows))
             self._announce()
 
@@ -240,6 +242,7 @@ class AttemptLog:
 
     @property
     def shares_additions(self) -> bool:
+        """Whether additions to the counts go through the file that this process shares with its worker."""
         return bool(self._counts_file and self._counts_file.takes_additions)
 
     @property
@@ -260,13 +263,19 @@ class AttemptLog:
         """Become the owner of the batch's log. The earlier owner is done, and may be purged long before this item."""
         if (old := self._log_owner) and old._tail:
             with old._lock, self._lock:
-                self._tail, self._printed, self._printed_at = old._tail.copy(), old._printed, old._printed_at
-                self._log_owner, self._progress, self._cause = None, old._progress, old._cause
+                self._tail = old._tail.copy()
+                self._printed = old._printed
+                self._printed_at = old._printed_at
+                self._log_owner = None
+                self._progress = old._progress
+                self._cause = old._cause
                 self._count_refused = old._count_refused
             self.share_with(others)
 
     def close(self, *, last: bool) -> None:
-        self.closed_at, self._last, self._cause = now(), last, None
+        self.closed_at = now()
+        self._last = last
+        self._cause = None
         self.show_rows(last=True)
 
     @property
@@ -300,6 +309,7 @@ class AttemptLog:
 
     @property
     def has_last_report(self) -> bool:
+        """Whether the request that ends the lease needs a report, if only to say that the output is complete."""
         return self.has_news or bool(self._tail and not self._last_sent)
 
     @property
@@ -317,7 +327,8 @@ class AttemptLog:
             totals = self.totals()
             json = given(progress=self._progress) | totals.json(with_rising=with_rising)
             unsent = self.unsent_bytes if with_data else 0
-            offset, data = self._printed - unsent, self._tail[len(self._tail) - unsent :][:room]
+            offset = self._printed - unsent
+            data = self._tail[len(self._tail) - unsent :][:room]
             if self.unsent_bytes:
                 json["output"] = [{"offset": offset, "data": base64.b64encode(data).decode()}]
             if self.unsent_bytes or self._rows:
@@ -330,7 +341,8 @@ class AttemptLog:
 
     def delivered(self, report: Report) -> None:
         with self._lock:
-            self._sent, self._changes_sent = max(self._sent, report.end), max(self._changes_sent, report.changes)
+            self._sent = max(self._sent, report.end)
+            self._changes_sent = max(self._changes_sent, report.changes)
             self._last_sent |= report.json.get("last", False)
             self._totals_sent = sent = report.totals
             if self._counts_file:

@@ -72,8 +72,9 @@ class NameSet:
     """The paths that are to be written below a directory."""
 
     def __init__(self, directory: Path) -> None:
-        self._directory, self._listing = directory, cache(_listing)
-        self._spellings: dict[str, list[str]] = {}
+        self._directory = directory
+        self._listing = cache(_listing)
+        self._spellings: dict[str, list[str]] = {}  # The names added so far, by their parent's path and folded form.
 
     def add(self, segments: list[str]) -> None:
         parent = ""

@@ -40,7 +40,8 @@ class PostCalls(WaitCalls):
         nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        handle, child = handle_of(lease), child or ask is not None
+        handle = handle_of(lease)
+        child = child or ask is not None
         async with between_waits(self._session, self._run, handle, child):
             handle = lease_of_parent(self._session, handle) if child else handle
             posted = await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child, ask=ask)
@@ -85,18 +86,19 @@ class PostCalls(WaitCalls):
         child: bool = False,
         ask: str | None = None,
     ) -> Result:
-        session, body = self._session, asking(item_json(item), ask)
+        """Post an item. A `lease` of None stands for that of the caller's job, if any, and "" for no lease."""
+        session = self._session
+        body = asking(item_json(item), ask)
         body["to"] = body.pop("key")
         if attach and (files := await self._attach(attach, progress)):
             body["attachments"] = files
         # `call` is a name by which the board recognizes this post when a later attempt of the job repeats it.
-        handle = lease
-        # The caller's idempotency key does that instead. But if the key comes from an earlier post that got no answer,
-        # the request must be the same as then, with that post's lease and call.
         if idempotency_key:
-            handle, call = session.unanswered_posts.get(idempotency_key, (handle, None))
+            # The caller's key makes such a name needless. But the key may come from an earlier post that got no answer.
+            # The request must then be the same as before, with that post's lease and call.
+            handle, call = session.unanswered_posts.get(idempotency_key, (lease, None))
         else:
-            handle = lease_of_job(session) if handle is None else handle
+            handle = lease_of_job(session) if lease is None else lease
             call = name_call(session, handle, body) if handle else None
         body |= given(call=call, repost_removed=needs_result or None)
         if child:
@@ -110,7 +112,9 @@ class PostCalls(WaitCalls):
                 raise
             # The job has ended its lease without waiting for this post, so nobody would see the error.
             # Post the item without a lease instead.
-            return await self._post_unnamed(item, attach, progress, "", None, needs_result)
+            return await self._post_unnamed(
+                item, attach, progress, lease="", idempotency_key=None, needs_result=needs_result
+            )
         except UnknownOutcome as error:
             if handle and call and error.idempotency_key:
                 session.unanswered_posts[error.idempotency_key] = handle, call

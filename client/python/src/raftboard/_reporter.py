@@ -36,13 +36,14 @@ class Reporter:
         self._loop, self._send = loop, send
         # The logs that may have something new, in the order in which they are sent.
         self._pending: dict[AttemptLog, None] = {}
-        self._unanswered: set[AttemptLog] = set()
+        self._unanswered: set[AttemptLog] = set()  # The logs in the last request, until the board has answered it.
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
         self._hurried = False
         self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
-        # When the board last said that it keeps no output, that it takes no reports at all, and that a node is older.
-        self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
+        self._logs_off_at = -math.inf  # When the board last said that it keeps no output.
+        self._unsupported_at = -math.inf  # When it last said that it takes no reports at all.
+        self._old_node_at = -math.inf  # When an older node last refused something: see `has_old_node`.
         self._warned: set[str] = set()
 
     def add(self, attempt_log: AttemptLog) -> None:
@@ -161,7 +162,7 @@ class Reporter:
             try:
                 if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
                     await self._post(reports)
-            except (Unavailable, RateLimited):  # The renewals report an outage.
+            except (Unavailable, RateLimited):  # No warning is needed: the lease renewals warn of an outage.
                 old = (report for report in reports if now() - report.attempt_log.closed_at > GIVE_UP_AFTER)
                 self._settle(report for report in old if not report.attempt_log.has_unsent_counts)
                 return False
@@ -178,8 +179,9 @@ class Reporter:
             self.delivered([report])
 
     async def _post(self, reports: Sequence[Report]) -> None:
-        # Only a request that has filled the room shows the speed of the link. It halves or doubles the room below.
-        began, filled = now(), sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
+        began = now()
+        # Only a full request shows the speed of the link. `_room` is halved if it is slow, and doubled if it is fast.
+        filled = sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
         try:
             answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])
         except Error as error:

@@ -116,7 +116,9 @@ class BaseWorker(ABC, Generic[C]):
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
-        self._interrupted = self._warned = self._looked_below = self._told_of_disk = False
+        self._interrupted = False
+        # Each of these warnings is given at most once.
+        self._warned_of_endless_retries = self._checked_for_nested = self._told_of_disk = False
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
@@ -127,7 +129,7 @@ class BaseWorker(ABC, Generic[C]):
         self._offer_limit_at = 0.0  # Until then, claims leave out max_attempts, which the cluster has refused.
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
-        self._at_end: dict[str, int] = {}
+        self._at_end: dict[str, int] = {}  # What `until_empty` has left in the queue, for the summary.
         self._counting = threading.Lock()
         needs_default_limit = self._max_attempts is None and self._session.config.strict
         self._needs_schema = bool(self.options.retry_for) or needs_default_limit
@@ -254,7 +256,8 @@ class BaseWorker(ABC, Generic[C]):
             concurrent.futures.wait(closing, PARTING_TIME)
 
     async def _run_slot(self) -> None:
-        slot, failures = Slot(self._presence, next(self._slot_numbers)), 0
+        slot = Slot(self._presence, next(self._slot_numbers))
+        failures = 0
         try:
             while not self._stopping:
                 try:
@@ -360,8 +363,8 @@ class BaseWorker(ABC, Generic[C]):
                     hold.remove_workspace()
                     if hold.ended == "done" and hold.workspace.moved_files:
                         self._outage = Outage()
-                # `settled` means that the lease is known to have ended on the board. Otherwise it may still be in the
-                # slot's loop, and closing that loop could end an attempt that is meant to go on.
+                # A lease is `settled` once it is known to have ended on the board. Any other lease may still be in the
+                # slot's loop. The claim notes that, since closing the loop could end an attempt that is meant to go on.
                 claim.left_leases |= not hold.settled
                 claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
                 if hold.ended == "done":
@@ -397,12 +400,12 @@ class BaseWorker(ABC, Generic[C]):
         count_at = 0.0
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
-            if not self._looked_below:
+            if not self._checked_for_nested:
                 had_job = bool(self._working or self._counts)
                 await warn_of_nested(
                     self.client._session, self.pattern, found_any=had_job, waits=not self.options.until_empty
                 )
-                self._looked_below = True
+                self._checked_for_nested = True
             if self.options.until_empty and now() >= count_at:
                 began = now()
                 # The claim that runs at the same time reports an outage.
@@ -540,7 +543,10 @@ class BaseWorker(ABC, Generic[C]):
                 if not may_pass or lease._held.final_loss() or self._stopping:
                     raise
                 # After an unknown outcome, repeat that request under its key. After a full board, make a new request.
-                key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
+                if isinstance(error, UnknownOutcome):
+                    key = error.idempotency_key
+                elif full:
+                    key = None
                 await self._pause(error, failures)
                 failures += 1
 
@@ -556,7 +562,8 @@ class BaseWorker(ABC, Generic[C]):
         if isinstance(cause, Error) and lacks_store(cause) and self.options.until_empty:
             if not self._lacking_store:
                 log.warning("the worker sets items with files aside, and finishes the others: %s", cause)
-            self._lacking_store[lease.key], delay = cause.json, WITHOUT_STORE_DELAY
+            self._lacking_store[lease.key] = cause.json
+            delay = WITHOUT_STORE_DELAY
         elif holds_up_files(cause):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
@@ -580,7 +587,8 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
         async def send(park: bool) -> None:
-            delay, kind = None if park else self.options.retry_after, lease._held.kind_of(error)
+            delay = None if park else self.options.retry_after
+            kind = lease._held.kind_of(error)
             await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
 
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
@@ -604,8 +612,8 @@ class BaseWorker(ABC, Generic[C]):
         self._failures.add(f"attempt {lease.attempt} at {lease.key} failed{outlook(lease._held)}", lease.key, error)
         has_limit = self._max_attempts or self.options.retry_for
         endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
-        if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
-            self._warned = True
+        if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned_of_endless_retries:
+            self._warned_of_endless_retries = True
             log.warning(
                 "%s has failed on attempt %d, and is tried for ever unless its namespace has a limit: "
                 "pass max_attempts to work, so that it parks such items",
@@ -629,7 +637,9 @@ class Worker(BaseWorker[ChainedClaim]):
                 if not await self._end_without_job(lease := AsyncLease(hold.grant, hold, run)):
                     async with self._storing_failed([hold]):
                         await self._attempt(claim, lease)
-            if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
+            # The series ends if no completion has brought a next item. If the board has refused the claim for one,
+            # the next series gets that refusal.
+            if claim.holds[0] is hold:
                 return
             if not claim.holds[0].is_renewing:
                 await run(claim.holds[0].start())

@@ -24,13 +24,16 @@ import (
 // AddAppendFrom adds --from to the command append, which then appends an entry for each row of a file or each
 // text file of a folder. common returns the fields that append's other flags set for every row.
 func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remote *cli.Remote, common func() *boardpb.Append) {
-	a, f, fs := &app{g: g, console: console, remote: remote}, fromFlags{}, pflag.NewFlagSet("", pflag.ContinueOnError)
+	a := &app{g: g, console: console, remote: remote}
+	var f fromFlags
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	fs.StringVar(&f.path, "from", "", "append each row of the file, or each text file of the folder, at this `path`; - is standard input")
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the input and show what is new, but append nothing")
 	fs.BoolVar(&f.read.NoIgnore, "no-ignore", false, "also read the files of a folder that Git ignores")
 	f.declareShared(fs)
 	fs.Lookup("wait").Usage = "wait this long for room on a full board (default: stop), or for a turn at a busy key (default: 1m)"
 	c.Flags().AddFlagSet(fs)
+	// If none of these flags is given, the command appends one value, with its original functions.
 	checkOne, appendOne := c.Args, c.RunE
 	c.Args = func(c *cobra.Command, args []string) error {
 		if givenFlag(fs) != "" {
@@ -44,7 +47,8 @@ func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remot
 		}
 		// People who know post --from write the key as --key. Here that flag names the TLS key file, but without --cert it cannot mean that.
 		if len(args) == 0 && g.Typed("key") && g.TLS.Cert == "" {
-			args, g.TLS.Key = []string{g.TLS.Key}, ""
+			args = []string{g.TLS.Key}
+			g.TLS.Key = ""
 		}
 		switch usage := console.Hint("{append-from $key}", "findings/notes"); {
 		case f.path == "":
@@ -66,10 +70,11 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 	if strings.Contains(key, "@row") {
 		a.console.Warn("note: with {@row} in the key, a row that has moved is appended again")
 	}
-	name := userfile.Label(f.path)
+	name := userfile.Label(f.path) // the source of the entries, unless a flag has set one
 	if info, err := os.Stat(f.path); err == nil && f.path != userfile.Standard {
 		whole, _ := filepath.Abs(f.path) // gives "." a name
-		name, f.isFolder = filepath.Base(whole), info.IsDir()
+		name = filepath.Base(whole)
+		f.isFolder = info.IsDir()
 	}
 	var folder *folderSource
 	if f.isFolder && common.Source == "" {
@@ -104,10 +109,13 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 
 // noteSkipped prints one line for each reason why files of a folder were skipped. It returns the whole list for -o json.
 func (a *app) noteSkipped(all []backlogfile.Skipped) (list []render.Object) {
-	paths, warn := map[string][]string{}, map[string]func(string, ...any){}
+	// Both maps have the reasons as keys.
+	paths := map[string][]string{}
+	warn := map[string]func(string, ...any){}
 	for _, s := range all {
 		list = append(list, render.Obj("path", s.Path, "reason", s.Reason))
-		paths[s.Reason], warn[s.Reason] = append(paths[s.Reason], render.Safe(s.Path)), a.console.Warn
+		paths[s.Reason] = append(paths[s.Reason], render.Safe(s.Path))
+		warn[s.Reason] = a.console.Warn
 		if s.Loss {
 			warn[s.Reason] = a.console.WarnOfLoss
 		}
@@ -142,11 +150,15 @@ func (l *load) report(skipped []render.Object) error {
 		"invalidated", l.invalidated, "repeated", l.file.Repeated, "done", done, "outdated", l.outdated, "skipped", skipped,
 		"other_folder", l.ofOtherFolder)
 	text := cli.CountOf(added, "row")
-	for i, n := range []int{l.existing, l.invalidated, l.file.Repeated, done} {
+	addCount := func(format string, n int) {
 		if n > 0 {
-			text += fmt.Sprintf([]string{"; %d already on the board", " (%d invalidated)", "; %d repeated in the input", "; %d left out as done"}[i], n)
+			text += fmt.Sprintf(format, n)
 		}
 	}
+	addCount("; %d already on the board", l.existing)
+	addCount(" (%d invalidated)", l.invalidated)
+	addCount("; %d repeated in the input", l.file.Repeated)
+	addCount("; %d left out as done", done)
 	if !l.flags.post.DryRun {
 		return l.console.Out.Print(render.View{Text: "appended " + text, Names: l.keys, Object: summary})
 	}
@@ -155,7 +167,9 @@ func (l *load) report(skipped []render.Object) error {
 	for i := 0; i < l.file.Len() && err == nil; i++ {
 		var row *boardpb.Append
 		if row, err = l.row(i); err == nil && !l.onBoard[i] {
-			err = out.add(render.Obj("source", row.Source, "key", row.Key, "value", render.Raw(row.Value)), row.Key, row.Source, row.Key, string(row.Value))
+			object := render.Obj("source", row.Source, "key", row.Key, "value", render.Raw(row.Value))
+			rowName := row.Key
+			err = out.add(object, rowName, row.Source, row.Key, string(row.Value))
 		}
 	}
 	if err = cmp.Or(err, out.end()); err == nil {

@@ -24,7 +24,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		if err := sheet.printHeader(); err != nil {
 			return err
 		}
-		warn := sync.OnceFunc(func() {
+		warnOfCommits := sync.OnceFunc(func() {
 			a.console.Warn("note: with --follow, CSV has no columns for commits and changed files; -o jsonl has them")
 		})
 		warnOfFiles := sync.OnceFunc(func() {
@@ -32,7 +32,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		})
 		show = func(item *wirepb.ItemResult) error {
 			if item.Landing != nil {
-				warn()
+				warnOfCommits()
 			}
 			if hasFiles(item) && !sheet.files {
 				warnOfFiles()
@@ -40,8 +40,8 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			return sheet.print(item)
 		}
 	}
-	// onBoard is the number of items that can still be printed. It is counted before the following begins, because an item
-	// that is removed after that is printed all the same.
+	// onBoard is the number of matching items that are done or can still finish. It is counted before the following begins,
+	// because an item that is removed after that is printed all the same.
 	onBoard := 0
 	if f.count > 0 || f.untilEmpty {
 		queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
@@ -50,7 +50,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		}
 		notDone, _ := jsonform.Unfinished(queue.GetCounts())
 		cancelled := int(queue.GetCounts().GetCancelled())
-		onBoard = int(notDone) - cancelled + int(queue.GetCounts().GetDone())
+		onBoard = int(notDone) - cancelled + int(queue.GetCounts().GetDone()) // notDone includes the cancelled items
 		if cancelled > 0 && uint(onBoard) < f.count && !f.untilEmpty {
 			a.console.Warn("warning: cancelled items do not count, and the board has %s besides, so --count %d is not reached unless more are "+
 				"posted or retried; --until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)

@@ -13,10 +13,11 @@ import (
 const jsonHint = "correct the JSON, or name another format with --format"
 
 // jsonRows reads JSON. Numbers and strings keep their spelling; only the white space between
-// tokens is dropped.
+// tokens is dropped. Many methods take a leadIn, which says where the previous value began. It serves only to explain a
+// syntax error.
 type jsonRows struct {
 	*reader
-	text      window
+	text      window // the part of the input that is in memory
 	line      int    // at which the window starts
 	finite    []byte // the value that was checked last, with NaN and Infinity replaced
 	nonFinite tally  // the rows that had NaN or Infinity
@@ -26,7 +27,7 @@ type jsonRows struct {
 func (r *reader) readJSON(text window, format Format) (err error) {
 	text.trimEnd(unicode.IsSpace)
 	j := &jsonRows{reader: r, text: text, line: 1}
-	j.advance(0)
+	j.advance(0) // skips only white space
 	if format == JSON && j.startsWith("[") && !isValuePerLine(j.text.view()) {
 		err = j.readArray()
 	} else {
@@ -97,7 +98,7 @@ func (j *jsonRows) readRow(lead leadIn) error {
 		j.nonFinite.add(line)
 		document = string(j.finite)
 	}
-	advice := ""
+	advice := "" // only for a file whose first row is also its last
 	if j.rowNumber == 0 && !j.text.more() {
 		advice = arrayAdvice(part{text: document})
 	}
@@ -120,9 +121,10 @@ func (j *jsonRows) readRowsOf(line int, document part) error {
 		}
 		return errorAt(line, hint, "the JSON has no array %q", j.opts.RowsFrom)
 	}
-	counted := 0
+	counted := 0 // the offset in the document up to which line includes the line breaks
 	for _, element := range array.parts() {
-		line, counted = line+strings.Count(document.text[counted:element.offset], "\n"), element.offset
+		line += strings.Count(document.text[counted:element.offset], "\n")
+		counted = element.offset
 		row := element.text
 		var replaced bool
 		if j.finite, replaced = appendFinite(j.finite[:0], row); replaced {
@@ -142,9 +144,12 @@ func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 	if !j.startsWith("{") && !j.startsWith("[") {
 		return j.syntaxError(lead)
 	}
-	start, end := j.place(), place{}
+	start := j.place()
+	// The scan of the whole document finds where it ends, and the names of its outermost fields.
+	var end place
 	var fields []string
-	array, found := findPath(start, j.opts.RowsFrom, func(of place) (names []string, values []place) {
+	// membersOf scans the object or array at a place, and returns the names and the places of its members. It leaves an error in err.
+	membersOf := func(of place) (names []string, values []place) {
 		j.moveTo(of)
 		if err != nil || !j.startsWith("{") && !j.startsWith("[") {
 			return nil, nil
@@ -157,7 +162,8 @@ func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 			end, fields = j.place(), names
 		}
 		return names, values
-	})
+	}
+	array, found := findPath(start, j.opts.RowsFrom, membersOf)
 	if err != nil {
 		return err
 	}
@@ -180,6 +186,7 @@ func arrayAdvice(document part) string {
 	return fmt.Sprintf("--rows-from %s posts the elements of that array instead (%d)", shellWord(path), length)
 }
 
+// longestArray returns the dotted path and the length of the longest array within depth levels of an object.
 func longestArray(object part, depth int) (path string, length int) {
 	if object.text[0] != '{' || depth == 0 {
 		return "", 0

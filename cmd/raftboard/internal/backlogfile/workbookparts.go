@@ -24,9 +24,9 @@ var errLongElement = errors.New("an element is too long")
 type archive struct {
 	parts        map[string]*zip.File // by name in lower case
 	main         string               // the name of workbook.xml
-	unpacked     int64
-	elementBytes int64
-	stopped      func() error
+	unpacked     int64                // the size of all parts
+	elementBytes int64                // the most that is read for one element
+	stopped      func() error         // returns an error once the reading should end
 }
 
 // openArchive verifies the size and the checksum of every part.
@@ -48,7 +48,7 @@ func (r *reader) openArchive(raw *spool.Spool) (*archive, error) {
 		}
 		a.parts[partName("", f.Name)] = f
 	}
-	for _, f := range files.File {
+	for _, f := range files.File { // archive/zip verifies the checksum of a part that is read to its end
 		in, err := f.Open()
 		if err != nil {
 			return nil, err

@@ -109,16 +109,15 @@ func readPaste(terminal io.Reader, prompts io.Writer) (string, error) {
 			line = append(line, key)
 		default:
 			text += string(line)
-			// waiting is true if no more input has arrived. While more is buffered, an empty line is part of the paste, and does not end
-			// it.
-			waiting := keys.Buffered() == 0
+			// While more input is buffered, an empty line is part of the paste, and does not end it.
+			nothingBuffered := keys.Buffered() == 0
 			endsCRLF := key == '\n' && previous == '\r'
 			emptyLine := len(line) == 0 && !endsCRLF
-			if invite.Whole(text) || waiting && emptyLine {
+			if invite.Whole(text) || nothingBuffered && emptyLine {
 				return text, nil
 			}
 			line = nil
-			if waiting {
+			if nothingBuffered {
 				_, _ = fmt.Fprint(prompts, "\r\nThat is not a whole string yet. Paste the rest, or press Enter to stop: ")
 			}
 		}

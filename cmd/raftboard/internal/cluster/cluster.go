@@ -74,7 +74,7 @@ func (a *app) status(ctx context.Context, f statusFlags) error {
 	table := nodeTable(s.GetNodes(), s.GetLeader().GetNodeId())
 	table.Title = statusTitle(s)
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
-		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J")
+		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // clears the screen
 	}
 	var names []string
 	for _, n := range s.GetNodes() {
@@ -89,33 +89,41 @@ func (a *app) status(ctx context.Context, f statusFlags) error {
 	return nil
 }
 
-// checkStatus is for monitoring: one line, and OK, WARN, CRIT or UNKNOWN as 0 to 3.
+// The exit codes of status --check, as monitoring systems expect them.
+const (
+	monitorOK = iota
+	monitorWarn
+	monitorCrit
+	monitorUnknown
+)
+
+// checkStatus prints one line for monitoring. Unless all is well, it returns an error that sets the exit code.
 func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
-	level, text := 0, ""
+	level, text := monitorOK, ""
 	switch {
 	case err != nil:
-		level, text = 3, err.Error()
+		level, text = monitorUnknown, err.Error()
 		if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetField() == boardpb.FieldMajority {
-			level = 2
+			level = monitorCrit
 		}
 	case s.GetLeader().GetNodeId() == "":
-		level, text = 2, "no leader"
+		level, text = monitorCrit, "no leader"
 	case s.GetHealth() != "healthy" || len(s.GetWarnings()) > 0:
-		level, text = 1, strings.Join(append(troubles(s.GetNodes()), s.GetWarnings()...), "; ")
+		level, text = monitorWarn, strings.Join(append(troubles(s.GetNodes()), s.GetWarnings()...), "; ")
 		if s.GetHealth() != "healthy" {
 			text = s.GetHealth() + ": " + text
 		}
 		// A leader stays in office for some seconds after it has lost its majority, but it cannot write.
 		olderNodeSays := func(warning string) bool { return strings.HasPrefix(warning, "this node reaches no majority") }
 		if s.GetNoMajority() || slices.ContainsFunc(s.GetWarnings(), olderNodeSays) {
-			level = 2
+			level = monitorCrit
 		}
 	default:
 		text = statusTitle(s)
 	}
 	word := []string{"OK", "WARN", "CRIT", "UNKNOWN"}[level]
 	o := render.Obj("check", strings.ToLower(word), "text", text)
-	if err := a.console.Out.Print(render.View{Object: o, Names: []string{word}, Text: word + " " + text}); err != nil || level == 0 {
+	if err := a.console.Out.Print(render.View{Object: o, Names: []string{word}, Text: word + " " + text}); err != nil || level == monitorOK {
 		return err
 	}
 	return &exitcode.Silent{Status: level}
@@ -137,7 +145,8 @@ func troubles(nodes []*wirepb.NodeState) (list []string) {
 
 func statusTitle(s *wirepb.StatusResponse) string {
 	answering := 0
-	up, term := int64(0), s.GetLeader().GetTerm()
+	var up int64 // the longest uptime of a node
+	term := s.GetLeader().GetTerm()
 	for _, n := range s.GetNodes() {
 		if n.GetRole() != "unreachable" && n.GetSuffrage() == "voter" {
 			answering++
@@ -216,13 +225,14 @@ func (a *app) stuckHolds(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Reclaimable: true, Limit: 6}, a.remote.Reading())
+	const mostShown = 5
+	answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Reclaimable: true, Limit: mostShown + 1}, a.remote.Reading())
 	if err != nil {
 		// The status is still useful without these warnings.
 		return
 	}
 	for i, row := range answer.GetLeases() {
-		if i == 5 {
+		if i == mostShown {
 			a.console.Suggest("warning: more leases of board $board ran out: {claims --reclaimable}", a.g.Board)
 			return
 		}
@@ -252,9 +262,11 @@ func nodeTable(nodes []*wirepb.NodeState, leader string) *render.Table {
 		case n.GetRole() != "follower" && n.GetRole() != "leader":
 			state.Style = render.Bad
 		}
-		lag, contact, applied, size, log, free, oldest, restore, slowest := "", "", "", "", "", "", "", "", ""
+		var lag, contact, applied, size, log, free, oldest, restore, slowest string
 		if n.GetRole() != "unreachable" { // else nothing of it is known
-			lag, applied, size = cli.Num(newest-n.GetApplied()), cli.Num(n.GetApplied()), render.Bytes(n.GetStateBytes())
+			lag = cli.Num(newest - n.GetApplied())
+			applied = cli.Num(n.GetApplied())
+			size = render.Bytes(n.GetStateBytes())
 			if n.GetStateBytes() == 0 && !n.GetReady() { // its data may be in the log that it has yet to apply
 				size = ""
 			}

@@ -16,12 +16,13 @@ const readCountsEvery = 5 * time.Second
 // lack to the item's lease, which sends it until it is acknowledged. in is the command's $RAFTBOARD_IN. Call ForwardCounts before the
 // command starts. The returned stop reads the file for the last time.
 func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
+	// These lines in the file tell the command when the forwarding for each attempt begins and ends.
 	var opening, closing []byte
 	for _, lease := range leases {
 		opening = fmt.Appendln(opening, lease.Key(), "- attempt", lease.Generation())
 		closing = fmt.Appendln(closing, lease.Key(), "- ended -")
 	}
-	f := forwarder{StepDirOf(in), leases, make([]joblog.Tally, len(leases))}
+	f := forwarder{dir: StepDirOf(in), leases: leases, taken: make([]joblog.Tally, len(leases))}
 	_ = f.dir.appendCounts(opening) // without these lines, the command sends each addition to the board itself
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -51,8 +52,8 @@ type forwarder struct {
 	taken  []joblog.Tally // for each lease, the totals that it was last given
 }
 
-// forward gives each lease its changed totals. Once a lease has been given a name, it gets every later total of that
-// name too, even one that the board has. Otherwise it would send its old total again.
+// forward gives each lease its changed totals. A lease that was given the total of a count once also gets every later total
+// of that count, even one that the board already has. Otherwise the lease would send its outdated total again.
 func (f forwarder) forward() {
 	lines := f.dir.countLines()
 	for i, lease := range f.leases {
@@ -61,8 +62,9 @@ func (f forwarder) forward() {
 			lease.Stderr().(joblog.Writer).Log().NoteRefusedCount()
 		}
 		for name, total := range counts.Totals {
-			old, follows := f.taken[i][name]
-			if wanted := follows || counts.isUnsent(total); !wanted || proto.Equal(old, total) {
+			old, givenBefore := f.taken[i][name]
+			wanted := givenBefore || counts.isUnsent(total)
+			if !wanted || proto.Equal(old, total) {
 				continue
 			}
 			if f.taken[i] == nil {

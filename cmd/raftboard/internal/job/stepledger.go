@@ -47,7 +47,8 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 	if err != nil {
 		return nil, steps.First, err
 	}
-	// The worker or another step locks the file for a moment to test whether the call runs.
+	// The call keeps its marker file locked for as long as it runs. The worker or another step tests that by taking the lock
+	// for a moment, so the first try may fail.
 	for errors.Is(platform.Lock(marker), platform.ErrLocked) {
 		time.Sleep(time.Millisecond)
 	}
@@ -66,6 +67,7 @@ type stepCall struct {
 	marker        *os.File
 }
 
+// begin records that the call has begun, and returns how it relates to the other calls of its name.
 func (c *stepCall) begin() (steps.Use, error) {
 	if _, err := os.Stat(c.dir.path(stepsStopped)); err == nil {
 		return steps.First, steps.ErrJobFailed
@@ -83,6 +85,7 @@ func (c *stepCall) begin() (steps.Use, error) {
 	if err := appendToFile(c.eventFile, fmt.Appendln(events, callBegan, c.id)); err != nil {
 		return steps.First, err
 	}
+	// Another process may have appended meanwhile, so only a second reading shows where this call stands.
 	_, running, err = c.replay()
 	return running[c.id], err
 }

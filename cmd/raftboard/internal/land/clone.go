@@ -21,12 +21,12 @@ type clone struct {
 	subdir   string   // where the worker was started, from the top
 	remote   string   // "" if there is none
 	identity []string // variables that name an author, if Git's configuration does not
-	hooks    string
-	signs    bool
-	sparse   bool
-	hasLFS   bool // Git LFS is set up on this machine
+	hooks    string   // the directory of Git's hooks
+	signs    bool     // Git is set up to sign commits
+	sparse   bool     // the user's checkout is sparse
+	hasLFS   bool     // Git LFS is set up on this machine
 
-	ignoresCase bool // as Git has found out about its disk
+	ignoresCase bool // Git has found that the disk ignores the case of file names
 }
 
 func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*clone, error) {
@@ -38,7 +38,7 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 	version, err := c.run(ctx, "version")
 	var major, minor int
 	_, _ = fmt.Sscanf(version, "git version %d.%d", &major, &minor)
-	if major*1000+minor < 2031 {
+	if major < 2 || major == 2 && minor < 31 {
 		return nil, exitcode.Usagef("install Git 2.31 or newer", "this machine's Git will not do: %s", cmp.Or(version, fmt.Sprint(err)))
 	}
 	out, err := c.run(ctx, "rev-parse", "--path-format=absolute", "--show-toplevel", "--git-common-dir", "--git-path", "hooks", "--show-prefix")
@@ -51,6 +51,7 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 		return nil, exitcode.Usagef("use a name such as agents/json-flag", "%q is not a valid name for a branch", branch)
 	}
 	q := c.inquire(ctx)
+	// "git var" fails if Git knows no name or email for the role. The worker's name then fills the gap.
 	for _, role := range []string{"AUTHOR", "COMMITTER"} {
 		if c.do(ctx, "var", "GIT_"+role+"_IDENT") != nil {
 			c.identity = append(c.identity, "GIT_"+role+"_NAME="+cmp.Or(q.lookUp("config", "user.name"), worker),
@@ -101,7 +102,7 @@ func (c *clone) chooseRemote(ctx context.Context, branch string) error {
 		}
 	}
 	switch {
-	case c.remote != "":
+	case c.remote != "": // the first of these settings that names a remote has decided
 	case len(remotes) == 1:
 		c.remote = remotes[0]
 	case slices.Contains(remotes, "origin"):

@@ -31,10 +31,11 @@ func (b *Branch) Start(ctx context.Context) error {
 	t, err := b.readTip(ctx)
 	if err == nil && t.stored == nil {
 		var s State
-		// Without a tip, s.Stopped is set only if the branch has items that this board would run again. The board then comes from a
-		// backup that had no tip yet. The new tip gets a false incarnation, so that all workers stop, just as they would after the
-		// restore of a backup with a tip.
-		if s, err = b.stateAt(ctx, t); err == nil && s.Stopped != nil {
+		s, err = b.stateAt(ctx, t)
+		if err == nil && s.Stopped != nil {
+			// The board has no tip, yet the branch has items that this board would run again. So the board comes from a backup
+			// that was made before the first tip. A false incarnation in the new tip makes all workers stop, as they would
+			// after the restore of a backup with a tip.
 			err = b.begin(ctx, t, "before the restore", baseline{})
 		} else if err == nil {
 			err = b.begin(ctx, t, b.Board.Incarnation(), baseline{})
@@ -64,7 +65,10 @@ func (b *Branch) Start(ctx context.Context) error {
 func (b *Branch) checkBoard(ctx context.Context) error {
 	loop, err := b.Board.OpenLoop(ctx, client.LoopOptions{Label: "work"})
 	if err == nil {
-		err = cmp.Or(b.apply(ctx, b.move("git-trial/", nil, []byte("0")), b.move("git-trial/", []byte("0"), nil)), loop.Close(ctx))
+		// One transaction creates a trial pointer and removes it again.
+		create := b.move("git-trial/", nil, []byte("0"))
+		remove := b.move("git-trial/", []byte("0"), nil)
+		err = cmp.Or(b.apply(ctx, create, remove), loop.Close(ctx))
 	}
 	switch {
 	case errors.Is(err, client.ErrForbidden):
@@ -77,6 +81,7 @@ func (b *Branch) checkBoard(ctx context.Context) error {
 	return err
 }
 
+// explainRemote adds advice to the error of a Git command, unless it has some already. Other errors stay as they are.
 func explainRemote(err error) error {
 	if _, explained := errors.AsType[*exitcode.Error](err); explained || statusOf(err) < 0 {
 		return err
@@ -85,7 +90,8 @@ func explainRemote(err error) error {
 }
 
 // begin starts or resumes landing. It makes the branch if the remote lacks it, pushes a new start ref, and stores the
-// branch's head as the tip. If base is empty, the baseline becomes that head and the present time.
+// branch's head as the tip. The start ref is a ref on the remote with a random name. The tip records that name, which ties it
+// to this remote. begin also stores base as the baseline. If base is empty, it stores that head and the present time instead.
 func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base baseline) error {
 	c := b.clone
 	v, err := b.fetchView(ctx)
@@ -107,17 +113,12 @@ func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base ba
 		return err
 	}
 	start := randomName()
-	ref := b.refs() + startRefs + start
-	empty, err := c.run(ctx, "mktree")
-	if err == nil { // the start ref's commit has no parent, so that a shallow clone need not fetch any history for it
-		empty, err = c.commitTree(ctx, empty, "chore: start landing on "+b.Name)
-	}
-	if err == nil {
-		err = c.moveRefs(ctx, empty+":"+ref)
-	}
-	if err != nil {
+	newRef := b.refs() + startRefs + start
+	if err := b.pushStartRef(ctx, newRef); err != nil {
 		return fmt.Errorf("cannot push refs below refs/raftboard/ to %s: %w", c.remoteName(), err)
 	}
+	// One start ref is deleted at the end: the old one if the new one has replaced it, and otherwise the new one.
+	unusedRef := newRef
 	v, err = b.fetchView(ctx)
 	switch {
 	case err != nil:
@@ -135,14 +136,27 @@ func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base ba
 		err = b.apply(ctx, b.move(tipPointer, old.stored, asJSON(tip{Commit: v.head, Start: start, Incarnation: incarnation})),
 			b.move(baselinePointer, stored.GetPointer().GetValue(), asJSON(base)))
 		if err == nil && v.refs[startRefs+old.Start] != "" {
-			ref = b.refs() + startRefs + old.Start
-		} else if !errors.Is(err, errTipMoved) && !isFinal(err) { // the board may have taken it
+			unusedRef = b.refs() + startRefs + old.Start
+		} else if !errors.Is(err, errTipMoved) && !isFinal(err) {
+			// The board has stored the new tip, or may have, so the new ref must stay.
 			return err
 		}
 	}
-	// Delete the start ref that is not in use: the old one after a success, and else the new one.
-	b.warn(ctx, c.moveRefs(ctx, ":"+ref))
+	b.warn(ctx, c.moveRefs(ctx, ":"+unusedRef))
 	return err
+}
+
+// pushStartRef points ref at an empty commit. That commit has no parent, so that a shallow clone need not fetch any history for it.
+func (b *Branch) pushStartRef(ctx context.Context, ref string) error {
+	emptyTree, err := b.clone.run(ctx, "mktree")
+	if err != nil {
+		return err
+	}
+	commit, err := b.clone.commitTree(ctx, emptyTree, "chore: start landing on "+b.Name)
+	if err != nil {
+		return err
+	}
+	return b.clone.moveRefs(ctx, commit+":"+ref)
 }
 
 // firstCommit is where a new branch begins: at the clone's own branch of that name if the user has prepared one, and else at HEAD.
@@ -167,6 +181,7 @@ func (b *Branch) firstCommit(ctx context.Context) (commit, remark string, err er
 // a person has checked it out for a review. A new branch must not begin there.
 func (b *Branch) isLeftOver(q *inquiry) bool {
 	tracks := q.lookUp("config", "branch."+b.Name+".merge") == b.head()
+	// copies matches the reflog entries in which the branch was taken from the remote.
 	copies := regexp.MustCompile(`^(clone:|(fetch|pull) .*[ +]` + regexp.QuoteMeta(b.Name) + `\b[ :]|.*[ /]` + regexp.QuoteMeta(b.clone.remote+"/"+b.Name) + `(:|$))`)
 	for _, move := range q.movesOf(b.head()) {
 		switch {
@@ -186,13 +201,15 @@ func (b *Branch) endsWithReview(q *inquiry, copied string) bool {
 	changedFrom := func(commit string) []string {
 		return q.fields("diff-tree", "-r", "-z", "--name-only", commit, b.head(), "--")
 	}
+	// lacking lists the files that the local commits have changed, and in which HEAD differs from the branch.
 	lacking := common(changedFrom(copied), changedFrom("HEAD"))
 	if len(lacking) == 0 || q.contains("HEAD", b.head()) {
 		return true
 	}
-	all := changedFrom(cmp.Or(q.lookUp("merge-base", "HEAD", b.head()), "HEAD"))
-	since := q.fields("log", "-z", "--format=", "--name-only", "--no-renames", "--since="+q.run("log", "-1", "--format=%cI", b.head(), "--"), b.head()+"..HEAD", "--")
-	return len(without(lacking, since)) == 0 && 2*len(common(all, since)) > len(all)
+	branchFiles := changedFrom(cmp.Or(q.lookUp("merge-base", "HEAD", b.head()), "HEAD"))
+	lastCommitTime := q.run("log", "-1", "--format=%cI", b.head(), "--")
+	changedSince := q.fields("log", "-z", "--format=", "--name-only", "--no-renames", "--since="+lastCommitTime, b.head()+"..HEAD", "--")
+	return len(without(lacking, changedSince)) == 0 && 2*len(common(branchFiles, changedSince)) > len(branchFiles)
 }
 
 var plainPull = lazyregexp.New(`^pull( -\S+)*: Fast-forward`) // constant: in a reflog
@@ -228,6 +245,7 @@ func (b *Branch) checkPush(ctx context.Context, v view) error {
 	switch {
 	case forbiddenPush.MatchString(rejected[b.head()]):
 		return exitcode.Usagef("name a branch that you may push to, and merge that after a review", "%s refuses pushes to %s: %v", b.clone.remoteName(), b.Name, err)
+	// No rule has objected, or the server has no atomic pushes and so cannot be tested.
 	case err == nil || len(rejected) > 0 || strings.Contains(err.Error(), "--atomic"):
 		return nil
 	case statusOf(err) == 1 && b.clone.hasPushHook():

@@ -84,20 +84,20 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 			return cli.Refused(err)
 		}
 		defer func() {
-			// If no node can be reached, the loop is left to expire. That does no harm, because it holds nothing.
-			if exitcode.From(err) != exitcode.Unavailable || ctx.Err() != nil {
-				(&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
+			if exitcode.From(err) == exitcode.Unavailable && ctx.Err() == nil {
+				return // no node can be reached, so the loop is left to expire, which is harmless because it holds nothing
 			}
+			(&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
 		}()
 		send, loopID = loop.Send, loop.ID()
 	}
-	remark := a.prepareRemarks(ctx, b, letter, loopID)
+	printRemarks := a.prepareRemarks(ctx, b, letter, loopID)
 	r, err := cli.Settled(send(ctx, letter))
 	if err != nil {
 		return err
 	}
 	a.console.WarnUncounted(r)
-	remark()
+	printRemarks()
 	sent, number := jsonform.Sent(r), r.GetVersion()
 	if wait == 0 {
 		return a.console.Out.Print(render.View{Object: render.From(sent), Names: []string{cli.Num(number)},
@@ -127,7 +127,7 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 
 // markAnswers marks printed answers as read.
 func (a *app) markAnswers(ctx context.Context, b *client.Board, answers []*wirepb.ProjectRow) error {
-	if a.console.Out.Form == render.FormName {
+	if a.console.Out.Form == render.FormName { // this form does not print the text of an answer
 		return nil
 	}
 	_, err := readmarks.Mark(ctx, b, a.ownInbox(), answers)

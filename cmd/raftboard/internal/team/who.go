@@ -67,6 +67,7 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 			somePaths(waits, len(waits)), fmt.Sprint(row.GetUnread()), cli.Num(row.GetSessions()), render.Time(row.GetLastSeenWallMs()))
 	}
 	view.SetList(append(jsonform.Who(rev, answer), jsonform.RetryWaits(answer.GetRetryWaits(), a.console.Worded)...), "agents")
+	// The notes are deferred so that they follow the tables.
 	defer a.noteWaits(answer.GetRetryWaits())
 	if shown := uint64(len(answer.GetRows())); shown < answer.GetTotal() {
 		defer a.console.Warn("these are the %d of %d names that were seen last", shown, answer.GetTotal())
@@ -96,7 +97,8 @@ func (a *app) noteWaits(waits *wirepb.RetryWaits) {
 	}
 }
 
-// processTable has a row for each running attempt, and for each process that is in trouble or has no such row.
+// processTable has a row for each running attempt. A process gets a row of its own if it is in trouble, or if none of those
+// attempts runs in it.
 func processTable(names []*wirepb.WhoRow) *render.Table {
 	t := &render.Table{Title: "\nProcesses:", Columns: slices.Concat(render.Cols("NAME"), cli.ProcessColumns(), render.Cols("AGE", "ITEM", "NOTE"))}
 	for _, name := range names {
@@ -110,11 +112,12 @@ func processTable(names []*wirepb.WhoRow) *render.Table {
 			note.Text = "claims lists any items of this one"
 		}
 		for _, row := range name.Processes {
+			runsHere := func(running *wirepb.AttemptRow) bool {
+				return running.Process.GetHost() == row.Process.GetHost() && running.Process.GetPid() == row.Process.GetPid()
+			}
 			if trouble := attempttext.Trouble(row); trouble != "" {
 				add(row.Process, nil, "", render.Cell{Text: trouble, Style: render.Bad})
-			} else if !slices.ContainsFunc(name.Running, func(running *wirepb.AttemptRow) bool {
-				return running.Process.GetHost() == row.Process.GetHost() && running.Process.GetPid() == row.Process.GetPid()
-			}) {
+			} else if !slices.ContainsFunc(name.Running, runsHere) {
 				add(row.Process, nil, "", note)
 			}
 		}

@@ -25,7 +25,7 @@ export function switchToken(value) {
   location.reload();
 }
 
-/** @param {Params} params */
+/** Leaves out empty values, and repeats the name of a list for each of its values. @param {Params} params */
 export function queryString(params) {
   const pairs = Object.entries(params).flatMap(([name, value]) => [value || []].flat().map((v) => [name, String(v)]));
   return pairs.length ? `?${new URLSearchParams(pairs)}`.replaceAll("%2F", "/") : "";
@@ -50,7 +50,10 @@ export function parse(text) {
   return JSON.parse(text, keepDigits);
 }
 
-/** Without Raftboard-Attachments, items with files would count as assigned to others. @param {string} url @param {RequestInit} init */
+/**
+ * Calls fetch with the token. Without the header Raftboard-Attachments, the node would count items with files as assigned to others.
+ * @param {string} url @param {RequestInit} init
+ */
 const send = (url, init) =>
   fetch(url, {
     ...init,
@@ -75,6 +78,7 @@ async function textOf(response, onProgress) {
 }
 
 /**
+ * Sends a request, and returns the JSON of its answer, or else what `read` makes of it. Every failure is thrown as a Problem.
  * @param {string} url @param {RequestInit} init @param {(response: Response) => Promise<unknown>} [read] Takes an answer that is not JSON.
  */
 async function call(url, init, onProgress = () => {}, read = undefined) {
@@ -93,6 +97,7 @@ async function call(url, init, onProgress = () => {}, read = undefined) {
     if (!response.ok) throw new Problem(response.status, body);
     return body;
   } catch (error) {
+    // Only requests that change something name their method.
     const hint = init.method && "the action may still have happened, so look before you repeat it";
     throw error instanceof Problem ? error : new Problem(0, { detail, hint });
   }

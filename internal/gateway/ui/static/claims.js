@@ -43,8 +43,8 @@ export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
   // An attempt that ended because its job waits for something has no error to show.
   if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
-  const ofAttempt = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
-  return lastLine((ofAttempt && claim.previous?.[0].reason) || claim?.reason);
+  const prefersAttemptReason = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
+  return lastLine((prefersAttemptReason && claim.previous?.[0].reason) || claim?.reason);
 }
 
 /** @type {Record<string, string>} */
@@ -86,7 +86,7 @@ function state(match) {
     case "parked":
       return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;
     case "cancelled":
-      return reasonOf(claim).replace(/^c/, "C");
+      return reasonOf(claim).replace(/^c/, "C"); // the reason begins with "cancelled"
     case "delayed":
       return html`Ready in ${duration(claim.free_in_ms ?? 0)}${reason}`;
     case "blocked":

@@ -17,7 +17,10 @@ const STARTS = 3; // how often one file is started, since the node may forget it
 
 /** @param {Session} session @param {File} file @param {AbortSignal} closed @param {(stored: number) => void} onProgress */
 async function upload(session, file, closed, onProgress) {
-  let [stored, resume, failures, starts] = [0, "", 0, 1];
+  let stored = 0; // the bytes that the node has
+  let resume = ""; // the node's token for continuing this upload
+  let failures = 0; // of the present piece
+  let starts = 1;
   let length = file.size > LEAST_PIECE ? 0 : LEAST_PIECE; // a large file begins with an empty piece, which only checks the limits
   for (;;) {
     if (closed.aborted) throw mistake("the dialog was closed during the upload", "leave it open until the upload ends");
@@ -33,7 +36,10 @@ async function upload(session, file, closed, onProgress) {
       const signal = AbortSignal.any([closed, AbortSignal.timeout(PIECE_TIMEOUT_MS)]);
       const answer = await sendPiece(session, { name: file.name, size: file.size, resume }, piece, signal);
       if (answer.attachment) return answer.attachment;
-      [stored, resume, failures] = [answer.stored, answer.resume, 0];
+      stored = answer.stored;
+      resume = answer.resume;
+      failures = 0;
+      // The next piece should take about PIECE_MS, but it grows at most fourfold.
       const fitting = Math.floor(length * Math.min(4, PIECE_MS / (performance.now() - began)));
       length = Math.max(LEAST_PIECE, Math.min(LARGEST_PIECE, fitting));
     } catch (error) {
@@ -62,7 +68,7 @@ export function filePicker(session, label, current = []) {
   function Field() {
     const [progress, setProgress] = useState(/** @type {unknown} */ (null));
     show = setProgress;
-    useLayoutEffect(() => () => closed.abort(), []);
+    useLayoutEffect(() => () => closed.abort(), []); // aborts the uploads when the field leaves the page
     return html`
       ${current.length > 0 && html`<fieldset class="kept"><legend>Keep these files</legend>${current.map((file, i) => checkbox(visiblePath(file.name), `keep-${i}`, true))}</fieldset>`}
       <label>${label}<input type="file" name="files" multiple /></label>${progress}`;
