@@ -52,7 +52,8 @@ func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 	return files, nil
 }
 
-// listFiles returns the names and sizes of the files below dir.
+// listFiles lists the files below dir twice, in the same order: as they were found on disk, and as attachments with only a name and
+// a size.
 func listFiles(dir string) (found []attachfile.File, files []*boardpb.Attachment, err error) {
 	found, err = attachfile.Walk(dir, "", func(r *boardpb.Result) error { return &Error{Result: r} })
 	for _, f := range found {
@@ -82,10 +83,12 @@ func (b *Board) checkFileSizes(ctx context.Context, files []*boardpb.Attachment)
 	if err != nil {
 		return err
 	}
-	settings, total := board.GetHead().GetSettings(), uint64(0)
+	settings := board.GetHead().GetSettings()
+	var total uint64
 	var named []attachfile.File
 	for _, file := range files {
-		named, total = append(named, attachfile.File{Path: file.Name, Size: file.Size}), total+file.Size
+		named = append(named, attachfile.File{Path: file.Name, Size: file.Size})
+		total += file.Size
 	}
 	if refused := cmp.Or(attachfile.CheckSizes(settings, named), attachfile.CheckTotal(settings, total)); refused != nil {
 		return &Error{Result: refused}

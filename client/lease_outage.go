@@ -38,7 +38,9 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 		case <-l.Lost():
 		}
 		if w := l.loop.worker; w != nil {
-			defer context.AfterFunc(w.working, func() { stop(ErrAborted) })()
+			// The renewals below also end if the worker aborts its work.
+			unhookAbort := context.AfterFunc(w.working, func() { stop(ErrAborted) })
+			defer unhookAbort()
 		}
 		stop(l.renewExpiredLocally(finishing))
 	}()
@@ -47,11 +49,13 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 
 // renewExpiredLocally keeps renewing a lease that has run out only by this client's clock. It returns once the lease must count as lost.
 func (l *Lease) renewExpiredLocally(ctx context.Context) error {
-	for w := l.loop.worker; l.expiredLocally(); {
+	w := l.loop.worker // nil if no worker holds the lease
+	for l.expiredLocally() {
 		err := l.renewAlone(ctx)
 		if loss := lossIn(err); loss != nil {
 			return loss
 		}
+		// The renewal has failed, and the worker has stopped claiming, so it does not wait for the cluster to return.
 		stopsInOutage := err != nil && w != nil && w.claiming.Err() != nil
 		if stopsInOutage || l.loop.c.rest(ctx, min(l.Duration()/3, time.Second)) != nil {
 			break

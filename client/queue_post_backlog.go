@@ -48,13 +48,13 @@ func refuseItem(index int, code boardpb.Code, hint, format string, args ...any) 
 type backlog struct {
 	item       func(int) (*boardpb.Item, error) // the caller's items, which stay unchanged
 	keys       keyset.Set                       // numbered like the items
-	waits      []*waitsFor                      // of each item
-	bytes      []uint32                         // that each item takes of the board
-	valueBytes []uint32                         // the part of those that is its value
-	assigned   []bool
-	needed     keyset.Set // the keys that items wait for
-	dependents []uint32   // of each of those
-	order      []int      // indexes, prerequisites first
+	waits      []*waitsFor                      // the prerequisites of each item
+	bytes      []uint32                         // how much room each item takes on the board
+	valueBytes []uint32                         // the length of each item's value
+	assigned   []bool                           // whether each item has an assignee
+	needed     keyset.Set                       // the keys that items wait for
+	dependents []uint32                         // how many items wait for each key of needed
+	order      []int                            // indexes, prerequisites first
 }
 
 // waitsFor holds the needs of an item and then its after entries, each without repeats.
@@ -99,7 +99,8 @@ func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, e
 			return nil, refuseItem(i, boardpb.Code_CODE_TOO_LARGE, "store the data elsewhere and post a reference to it",
 				"%s has %d bytes, and a request holds at most %d", key, size, maxItemBytes)
 		}
-		l.bytes[i], l.assigned[i] = uint32(itemBytes(item)), item.Assignee != ""
+		l.bytes[i] = uint32(itemBytes(item))
+		l.assigned[i] = item.Assignee != ""
 		l.valueBytes[i] = uint32(len(item.Value))
 	}
 	return l, l.sort()
@@ -119,7 +120,8 @@ func withoutRepeats(keys []string) []string {
 
 // countPrerequisites checks an item's needs and after entries against the limits, and counts it as their dependent.
 func (l *backlog) countPrerequisites(i int) error {
-	key, patterns := l.keys.Key(i), 0
+	key := l.keys.Key(i)
+	patterns := 0
 	switch {
 	case len(l.needs(i)) > maxItemNeeds:
 		return refuseItem(i, boardpb.Code_CODE_BAD_REQUEST, groupHint, "%s needs more than %d items", key, maxItemNeeds)
@@ -147,11 +149,11 @@ func (l *backlog) countPrerequisites(i int) error {
 }
 
 // postingGraph says what must be posted before what. The first nodes are the items. Each after pattern is
-// one more, so that many items behind the same pattern share its edges.
+// a further node, so that many items behind the same pattern share its edges.
 type postingGraph struct {
 	*backlog
-	matches  map[string][]int
-	patterns keyset.Set
+	matches  map[string][]int // the items that each after pattern matches
+	patterns keyset.Set       // numbered in the order of their nodes
 }
 
 func (g *postingGraph) name(node int) string {
@@ -180,13 +182,18 @@ func (g *postingGraph) before(node int) (nodes []int) {
 // sort keeps the list's order, but moves each prerequisite in front of the first item that waits
 // for it. The search has its own stack, because a chain may be as long as the list.
 func (l *backlog) sort() error {
-	g, items := &postingGraph{backlog: l, matches: afterMatches(&l.keys, l.after)}, l.keys.Len()
+	g := &postingGraph{backlog: l, matches: afterMatches(&l.keys, l.after)}
+	items := l.keys.Len()
 	entered, placed := make([]bool, items+len(g.matches)), make([]bool, items+len(g.matches))
 	l.order = make([]int, 0, items)
 	var path []int
 	// edges has, for each node of path, the prerequisites that are still to be visited.
 	var edges [][]int
-	enter := func(node int) { entered[node], path, edges = true, append(path, node), append(edges, g.before(node)) }
+	enter := func(node int) {
+		entered[node] = true
+		path = append(path, node)
+		edges = append(edges, g.before(node))
+	}
 	for root := range items {
 		if placed[root] {
 			continue
@@ -195,7 +202,8 @@ func (l *backlog) sort() error {
 			top := len(path) - 1
 			// A node without unvisited prerequisites gets its place in the order, unless it stands for a pattern.
 			if i := path[top]; len(edges[top]) == 0 {
-				placed[i], path, edges = true, path[:top], edges[:top]
+				placed[i] = true
+				path, edges = path[:top], edges[:top]
 				if i < items {
 					l.order = append(l.order, i)
 				}
@@ -247,7 +255,9 @@ func (l *backlog) id() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		record = strconv.AppendInt(append(append(record[:0], item.Key...), ' '), int64(len(item.Value)), 10)
+		// The record begins with "KEY LENGTH VALUE".
+		record = append(append(record[:0], item.Key...), ' ')
+		record = strconv.AppendInt(record, int64(len(item.Value)), 10)
 		record = append(append(record, ' '), item.Value...)
 		for _, file := range item.Attachments { // without the ticket, which changes once the content has been deleted
 			record = fmt.Appendf(record, " %q %s", file.GetName(), file.GetSha256())
@@ -266,7 +276,8 @@ func (l *backlog) batch(offset int) ([]*boardpb.Item, error) {
 		if err != nil {
 			return nil, err
 		}
-		needs, size = needs+len(l.waits[i].entries), size+proto.Size(item)
+		needs += len(l.waits[i].entries)
+		size += proto.Size(item)
 		if len(batch) > 0 && (needs > maxEnqueueNeeds || size > enqueueBytes) {
 			break
 		}

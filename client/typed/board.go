@@ -66,28 +66,32 @@ func Connect(ctx context.Context) (*Board, error) {
 func variable(name string) string { return strings.TrimSpace(os.Getenv("RAFTBOARD_" + name)) }
 
 func findLogin(ctx context.Context, endpoints []string) (cfg client.Config, err error) {
-	store, named, login := profile.UserStore(), variable("PROFILE"), variable("LOGIN")
+	store := profile.UserStore()
+	named := variable("PROFILE")
+	login := variable("LOGIN")
 	ownCredential := variable("TOKEN")+variable("TOKEN_FILE")+variable("CERT")+variable("CACERT")+variable("SERVER_NAME") != ""
-	variablesSuffice := named+login == "" && ownCredential && len(endpoints) > 0
+	namesNoLogin := named == "" && login == ""
+	variablesSuffice := namesNoLogin && ownCredential && len(endpoints) > 0
 	if named == profile.None || variablesSuffice {
 		return withoutLogin(endpoints)
 	}
-	name, err := store.Selected(named)
+	selected, err := store.Selected(named) // the saved login that is named, or else the current one
+	hasLogin := selected != "" || login != ""
 	switch {
-	case ownCredential && name+login != "":
+	case ownCredential && hasLogin:
 		return cfg, errors.New("there is a login, and variables such as RAFTBOARD_TOKEN or RAFTBOARD_CACERT too: unset them, or set RAFTBOARD_PROFILE=none")
 	case named == "" && login != "":
 		return client.LoginConfig(ctx, login)
 	case err != nil:
 		return cfg, err
 	}
-	saved, err := store.Read(name)
+	saved, err := store.Read(selected)
 	onlyEndpointsNamed := named == "" && len(endpoints) > 0
 	triesLocalNodes := onlyEndpointsNamed && err == nil && saved.IsLocalTrial(endpoints)
-	if name == "" || triesLocalNodes {
+	if selected == "" || triesLocalNodes {
 		return withoutLogin(endpoints)
 	}
-	return client.ProfileConfig(name)
+	return client.ProfileConfig(selected)
 }
 
 func withoutLogin(endpoints []string) (client.Config, error) {
@@ -95,7 +99,9 @@ func withoutLogin(endpoints []string) (client.Config, error) {
 	if len(endpoints) == 0 && variable("URL") != "" {
 		return cfg, errors.New("RAFTBOARD_URL names an HTTP port, which Go does not use: set RAFTBOARD_ENDPOINTS too, or run `raftboard login`")
 	}
-	cfg.Endpoints, cfg.Token, cfg.TokenFile = []string{"127.0.0.1:8970"}, variable("TOKEN"), variable("TOKEN_FILE")
+	cfg.Endpoints = []string{"127.0.0.1:8970"} // Connect replaces it if endpoints are given
+	cfg.Token = variable("TOKEN")
+	cfg.TokenFile = variable("TOKEN_FILE")
 	// A worker passes the token file of its saved login to its jobs, with pins that name the login's cluster.
 	// A later login may have replaced that file with the token of another cluster, which CheckPin refuses.
 	if owner, found := profile.Owner(cfg.TokenFile); found {
@@ -105,7 +111,8 @@ func withoutLogin(endpoints []string) (client.Config, error) {
 			}
 		}
 	}
-	paths, server := certs.Paths{CA: variable("CACERT"), Cert: variable("CERT"), Key: variable("KEY_FILE")}, variable("SERVER_NAME")
+	paths := certs.Paths{CA: variable("CACERT"), Cert: variable("CERT"), Key: variable("KEY_FILE")}
+	server := variable("SERVER_NAME")
 	if paths != (certs.Paths{}) || server != "" {
 		files, err := certs.OpenClient(paths)
 		if err != nil {

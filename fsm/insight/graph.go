@@ -69,8 +69,10 @@ func GraphOf(b *state.Board, key string, depth, limit uint32, visible func(key s
 	for _, expand := range []func(*Node){g.addPrerequisites, g.addDependents} {
 		g.nodesLeft = bounded(limit, nodesDefault, nodesMax)
 		g.edgesLeft = edgesPerNode * g.nodesLeft
-		next := len(g.Nodes)
-		for expand(root); next < len(g.Nodes); next++ {
+		// Expand the root, and then each node that this direction adds. g.Nodes grows meanwhile.
+		firstAdded := len(g.Nodes)
+		expand(root)
+		for next := firstAdded; next < len(g.Nodes); next++ {
 			expand(g.Nodes[next])
 		}
 	}
@@ -88,14 +90,16 @@ func (g *graphWalk) link(e Edge, neighbour *Node) bool {
 	case g.drawn[e]:
 		return true
 	case known == nil && g.hasRoomAt(neighbour.Level) && g.visible(neighbour.Key):
-		g.Nodes, g.byKey[neighbour.Key] = append(g.Nodes, neighbour), neighbour
+		g.Nodes = append(g.Nodes, neighbour)
+		g.byKey[neighbour.Key] = neighbour
 		g.nodesLeft--
 	// The edge is left out if a new neighbour cannot be added, or if no edges are left. It is also left out if the statuses
 	// differ: one of the two items was then removed, and the other has reused its key.
 	case known == nil, g.edgesLeft == 0, known.Status != neighbour.Status:
 		return false
 	}
-	g.Edges, g.drawn[e] = append(g.Edges, e), true
+	g.Edges = append(g.Edges, e)
+	g.drawn[e] = true
 	g.edgesLeft--
 	return true
 }
@@ -140,7 +144,8 @@ func (g *graphWalk) addPrerequisites(n *Node) {
 // item does not wait for itself.
 func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
 	entry := p.String()
-	if g.byKey[entry] == nil && g.patterns == patternsShown || !g.link(Edge{From: entry, To: n.Key, After: true}, &Node{Key: entry, Level: n.Level - 1}) {
+	isOneTooMany := g.byKey[entry] == nil && g.patterns == patternsShown
+	if isOneTooMany || !g.link(Edge{From: entry, To: n.Key, After: true}, &Node{Key: entry, Level: n.Level - 1}) {
 		n.MorePrerequisites++
 		return
 	}
@@ -156,9 +161,9 @@ func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
 	}
 }
 
-// addDependents adds the items that wait for n, and counts in n.MoreDependents those that it leaves out. The lease stores how
-// many items have n in their "needs", so that part is counted down. The items whose "after" covers n (its followers) have to
-// be counted up.
+// addDependents adds the items that wait for n, and counts in n.MoreDependents those that it leaves out. That count starts at the
+// number of items that have n in their "needs", which the lease stores, and falls with each one that is shown. The lease has no
+// such number for the items whose "after" covers n (its followers), so each follower that is left out raises the count.
 func (g *graphWalk) addDependents(n *Node) {
 	link := func(l *boardpb.Lease, after bool) bool {
 		g.read++

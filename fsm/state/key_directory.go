@@ -67,7 +67,8 @@ func (d *keyDirectory) findOrAdd(key string) *keyRecords {
 	r := d.find(key)
 	if r == nil {
 		r = newKeyRecords(key)
-		d.all[r.key], d.recent[0].records = r, r
+		d.all[r.key] = r
+		d.recent[0].records = r // find has just cached that the key has none
 	}
 	return r
 }

@@ -41,7 +41,7 @@ const (
 	processMemory  = 192 << 20 // what a node needs without any board: the program, Raft's cache, calls in flight
 	reserveShare   = 4         // the reserve is 1/4 of the budget: results of finished items may go so far beyond it
 	statesAtBudget = 2         // earlier states that a lease keeps while the cluster is at its budget
-	eventsAtBudget = 1024      // events that a feed may still grow to then
+	eventsAtBudget = 1024      // events that a feed may grow to while the cluster is at its budget
 )
 
 // BudgetError says that something does not fit into the memory budget, or into the disk budget. One field is set.
@@ -107,7 +107,7 @@ func (a share) minus(b share) share {
 	return share{a.memory - b.memory, a.disk - b.disk, a.exempt - b.exempt, a.diskExempt - b.diskExempt}
 }
 
-// priced is what a board counts at the prices of s. The board may belong to another State.
+// priced adds up what a board counts against the budgets, at the prices of s. The board may belong to another State.
 func (s *State) priced(b *board) share {
 	var unfinished uint64
 	for _, c := range b.counts {
@@ -137,10 +137,13 @@ func (s *State) priced(b *board) share {
 func (b *board) bookkeepingMemory() int {
 	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
 		waitTable.on(b).len() + memberTable.on(b).len() + runsTable.on(b).len()
-	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
-		readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules +
-		2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory +
-		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory() + b.lineage.runs.memory + b.lineage.ancestry.memory
+	pricedLikeLoops := loopTable.on(b).len() + seenTable.on(b).len() + ruleTable.on(b).len() + triggerTable.on(b).len()
+	memory := recordMemory*records + loopMemory*pricedLikeLoops
+	memory += readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes
+	memory += b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
+	memory += 2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory
+	memory += b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
+	return memory + b.lineage.runs.memory + b.lineage.ancestry.memory
 }
 
 // tableMemory is the price of a table's records.
@@ -227,7 +230,11 @@ func (x *Txn) MemoryWith(need uint64) uint64 {
 		item = discountedItemMemory
 	}
 	n := x.s.memory + x.s.liveMemory(x.head.liveBytes+need, x.head.large) - x.s.liveMemory(x.b.head.liveBytes, x.b.head.large)
-	return n + uint64(item+keyMemory*len(entryTable.staged(x).list)+(item-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked)+x.ReviewGrowth())
+	// Each staged key counts as a new key, and each staged lease as the rest of a new item. A lease that is staged only for its
+	// count of dependents adds nothing.
+	stagedKeys := len(entryTable.staged(x).list)
+	stagedLeases := len(leaseTable.staged(x).list) - x.relinked
+	return n + uint64(item+keyMemory*stagedKeys+(item-keyMemory)*stagedLeases+x.ReviewGrowth())
 }
 
 // loadsWith is how far need more live bytes would take the cluster into each budget.
@@ -282,6 +289,9 @@ func (s *State) shortageFor(added share) *BudgetError {
 
 // Room is how many more live bytes fit under the board's cap, and how many under the memory budget.
 func (b *Board) Room() (underCap, underBudget uint64) {
-	limit, budget := cmp.Or(b.settings.GetMaxBoardBytes(), DefaultBoardBytes), BudgetOf(b.view.cluster).Bytes
-	return limit - min(limit, b.head.liveBytes), (budget - min(budget, b.view.memory)) / 5 * 4
+	limit := cmp.Or(b.settings.GetMaxBoardBytes(), DefaultBoardBytes)
+	budget := BudgetOf(b.view.cluster).Bytes
+	freeMemory := budget - min(budget, b.view.memory)
+	// Four live bytes take five bytes of memory (see allocated).
+	return limit - min(limit, b.head.liveBytes), freeMemory / 5 * 4
 }

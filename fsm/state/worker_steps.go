@@ -21,7 +21,8 @@ import (
 var jobStepTable = new(plainTable[storedStep]) // constant: the table, indexed by item and name
 
 const (
-	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
+	// These bytes cover a step's record and its indexes, so the memory budget has no separate price for a step.
+	jobStepOverhead = 512
 	// So many steps of an item are dropped even if the log entry has spent its budget of work. The rest is left to a follow-up: a
 	// task that the board continues in later entries. That is worth avoiding, because a follow-up holds up all claims.
 	stepsDroppedAtOnce = 16
@@ -92,7 +93,8 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 	for _, step := range o.Steps {
 		old, _ := lookup(x, jobStepTable, jobStepID(o.Key, step.Name))
 		next := storedStep{JobStep: &boardpb.JobStep{Key: o.Key, Name: step.Name, Value: step.Value}}
-		before, after = before+jobStepBytes(old), after+jobStepBytes(next)
+		before += jobStepBytes(old)
+		after += jobStepBytes(next)
 	}
 	return after - min(before, after)
 }
@@ -109,11 +111,13 @@ func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 	id := jobStepID(l.Key, step.Name)
 	x.dropStep(id)
 	if len(step.Value) > 0 {
+		// Key and Name are slices of id, so they share its memory.
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,
 			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
 		x.head.large.Add(len(step.Value))
 		x.head.liveBytes += jobStepBytes(v)
-		jobStepTable.put(x, id, v, false)
+		const drop = false
+		jobStepTable.put(x, id, v, drop)
 	}
 }
 
@@ -122,7 +126,8 @@ func (x *Txn) dropStep(id string) {
 	if old, found := lookup(x, jobStepTable, id); found {
 		x.head.liveBytes -= jobStepBytes(old)
 		x.head.large.Remove(old.valueLength())
-		jobStepTable.put(x, id, storedStep{}, true)
+		const drop = true
+		jobStepTable.put(x, id, storedStep{}, drop)
 	}
 }
 
@@ -175,7 +180,8 @@ func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 // dropSteps drops the steps of the item f.Key whose generation is at most that of f.Made. If the log entry's budget of work runs
 // out, it leaves a follow-up for the rest.
 func (x *Txn) dropSteps(f *boardpb.FollowUp) {
-	next, seen := "", 0
+	next := "" // the name of the step at which the follow-up begins, if one is needed
+	seen := 0
 	x.eachStep(f.Key, f.From, func(id string, v storedStep) bool {
 		seen++
 		if seen > stepsDroppedAtOnce && x.s.budget.Spent() {
@@ -236,8 +242,11 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 			if mayHaveChanged && p.Match(key) && key != l.Key {
 				source := x.Lease(key)
 				isInput := p.Literal() || Covers(p, source) && !x.CameDuringWaits(l, source)
-				newer = source.GetPosted() && isInput &&
-					(isDone(source) && lineage.StatusRev(source) > inputsRev || source.Retried.GetRev() > inputsRev)
+				if source.GetPosted() && isInput {
+					gotResult := isDone(source) && lineage.StatusRev(source) > inputsRev
+					lostResult := source.Retried.GetRev() > inputsRev
+					newer = gotResult || lostResult
+				}
 			}
 			return !newer && !p.Literal() && strings.HasPrefix(key, p.Prefix())
 		})
@@ -253,10 +262,15 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 func (b *Board) Steps(key, from string, each func(*boardpb.JobStep) bool) {
 	dropping, _ := followUpTable.in(b.published).get(followUpID(stepsLeft, key), b.at)
 	jobStepTable.in(b.published).ascend(jobStepID(key, from), b.at, func(_ string, v storedStep) bool {
-		return v.Key == key && (v.Generation <= dropping.GetMade().GetGeneration() || each(v.whole()))
+		if v.Key != key {
+			return false
+		}
+		awaitsDrop := v.Generation <= dropping.GetMade().GetGeneration()
+		return awaitsDrop || each(v.whole())
 	})
 }
 
+// jobSteps copies the steps to a fork. It takes those that were stored by the fork's rev, if the fork has their item.
 func (f *forking) jobSteps() {
 	jobStepTable.walk(f.then, func(v storedStep) bool {
 		if v.Rev <= f.then.Rev() && f.b.packedLease(v.Key) != nil {
@@ -267,6 +281,7 @@ func (f *forking) jobSteps() {
 	})
 }
 
+// jobSteps checks that every step of the board is valid, and adds up their bytes.
 func (s *soundness) jobSteps() {
 	jobStepTable.on(s.b).scan(func(_ string, r *Record[storedStep]) bool {
 		v := r.newest()

@@ -59,9 +59,9 @@ type step struct {
 	isAdmin  bool
 	tally    *boardpb.Tally
 
-	scanned      int  // items of the selection, and the work that they took
+	scanned      int  // keys that were looked at, plus any further work that they took
 	waitsVisited int  // records of jobs' waits that a retry has looked at
-	changes      int  // of at most SteerPerStep; a large change counts several times
+	changes      int  // changes so far, which full limits; a large change counts several times
 	descended    int  // items that were passed on the way to prerequisites or dependents
 	unbounded    bool // the step must run to the end of the selection
 	anyStatus    bool // run also considers the items whose keys match but which are not selected
@@ -120,11 +120,10 @@ func (s *step) full() bool {
 // the step is full and the next one must begin with the same item.
 type change func(l *boardpb.Lease) (finished bool, r *boardpb.Result)
 
-// run takes the step. It calls visit for the selected items that the caller may change. Some unselected items get a second
-// chance: those whose status equals the parameter other, or all of them if s.anyStatus is set. run visits such an item if
-// also(item) is true.
-func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Lease) bool) *boardpb.Result {
-	if r := s.refuse(other); r != nil {
+// run takes the step. It calls visit for the selected items that the caller may change. It also calls visit for an unselected item
+// that has extraStatus, if wantsExtra accepts that item. With s.anyStatus, wantsExtra is asked about items of every status.
+func (s *step) run(visit change, extraStatus boardpb.ItemStatus, wantsExtra func(*boardpb.Lease) bool) *boardpb.Result {
+	if r := s.refuse(extraStatus); r != nil {
 		return r
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: s.tally, Version: s.upToRev}
@@ -133,13 +132,13 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 		s.scanned++
 		if s.full() || s.scanned > state.SteerScan && !s.unbounded {
 			// The step has reached its limit. It stops at this key, unless the next step would then misjudge the item.
-			if status == other && s.wouldResume(s.x.Lease(key), also) {
+			if status == extraStatus && s.wouldResume(s.x.Lease(key), wantsExtra) {
 				return true
 			}
 			out.Key = key
 			return false
 		}
-		statusFits := s.anyStatus || status == other || slices.Contains(s.statuses, status)
+		statusFits := s.anyStatus || status == extraStatus || slices.Contains(s.statuses, status)
 		if !statusFits || !s.names(key) {
 			return true
 		}
@@ -147,7 +146,7 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 		switch l := s.x.Lease(key); {
 		case s.selects(l) && !s.mayChange(l):
 			s.tally.Forbidden++
-		case s.selects(l), s.offers(l, other) && also(l):
+		case s.selects(l), s.offers(l, extraStatus) && wantsExtra(l):
 			finished, refused = visit(l)
 		}
 		if !finished {
@@ -162,20 +161,20 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 	return out
 }
 
-// offers tells whether run passes an unselected item to its callback, the parameter also.
-func (s *step) offers(l *boardpb.Lease, other boardpb.ItemStatus) bool {
-	return l.Posted && (s.anyStatus || l.Status() == other)
+// offers tells whether run asks wantsExtra about an unselected item.
+func (s *step) offers(l *boardpb.Lease, extraStatus boardpb.ItemStatus) bool {
+	return l.Posted && (s.anyStatus || l.Status() == extraStatus)
 }
 
 // wouldResume tells whether the next step, if it began at l, would wrongly assume that this step had left l's dependents
 // unfinished.
-func (s *step) wouldResume(l *boardpb.Lease, also func(*boardpb.Lease) bool) bool {
-	return l.Dependents > 0 && !s.selects(l) && !also(l)
+func (s *step) wouldResume(l *boardpb.Lease, wantsExtra func(*boardpb.Lease) bool) bool {
+	return l.Dependents > 0 && !s.selects(l) && !wantsExtra(l)
 }
 
 // refuse returns a refusal if the pattern can have no items, or if it is a single key that cannot be changed. Otherwise it
 // returns nil.
-func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
+func (s *step) refuse(extraStatus boardpb.ItemStatus) *boardpb.Result {
 	if len(s.items.Keys) > 0 {
 		return nil
 	}
@@ -191,9 +190,9 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 	case !s.mayChange(l):
 		return board.NotPoster(s.x, l)
 	// The item is selected, or this is a cancel and the item is cancelled already.
-	case s.selects(l), other == cancelled && l.Cancelled:
+	case s.selects(l), extraStatus == cancelled && l.Cancelled:
 		return nil
-	// This command visits unselected items too. Only its first step refuses an item that has a wanted status, in the next case.
+	// This command visits unselected items too, so it goes on. The exception is its first step, if the item has a wanted status.
 	case s.anyStatus && (s.items.From != "" || !slices.Contains(s.statuses, l.Status())):
 		return nil
 	// The item has a wanted status but is not selected, so it has changed after upToRev.

@@ -26,9 +26,9 @@ type storedStep struct {
 type stepCheck struct {
 	steps     map[string]map[string]storedStep      // by key and name
 	inherited map[attemptName]map[string]storedStep // what each attempt found when it began
-	accepted  map[storedStep]bool
-	expired   map[attemptName]bool
-	met       map[State]int
+	accepted  map[storedStep]bool                   // every step that was ever stored
+	expired   map[attemptName]bool                  // whether the attempt's lease expired
+	met       map[State]int                         // how often the run reached each situation of interest
 	found     []Finding
 }
 
@@ -114,8 +114,9 @@ func (c *stepCheck) judgeResult(r *history.Applied) {
 // judgeCall checks J1 and J4 for one call of a step. The step must run exactly if the attempt did not inherit its value.
 func (c *stepCheck) judgeCall(op *history.Op) {
 	attempt := attemptName{op.Key, op.Args.Generation}
-	before, known := c.inherited[attempt][op.Args.Place]
-	ran, wasStored := op.Args.Value != "", before.value != ""
+	before, known := c.inherited[attempt][op.Args.Place] // Place is the step's name; a forgotten step is known too
+	ran := op.Args.Value != ""
+	wasStored := before.value != ""
 	say := func(checker, what string) {
 		f := violation(checker, "in generation %d of %s, the step %s %s", attempt.generation, op.Key, op.Args.Place, what)
 		c.found = append(c.found, f.of(op.ID))

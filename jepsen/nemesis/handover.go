@@ -13,8 +13,9 @@ import (
 // handover hangs or kills a follower, and at once has an operator move the leadership and remove nodes. It sends each
 // command only once, because each must work the first time. After each round, new nodes replace the removed ones.
 func handover(ctx context.Context, h *Hand, _ time.Duration) error {
-	// Reserve all nodes, so that no other fault hits them meanwhile. true allows this fault to hurt a majority.
-	free, ok := h.take(h.live(), true)
+	// Reserve all nodes, so that no other fault hits them meanwhile.
+	const mayHurtMajority = true
+	free, ok := h.take(h.live(), mayHurtMajority)
 	if !ok {
 		return nil
 	}
@@ -34,7 +35,8 @@ func handover(ctx context.Context, h *Hand, _ time.Duration) error {
 			return err
 		}
 		// This call tells the admin client which node leads, so that it does not call the follower that is about to fail.
-		if _, err := h.Admin.Status(ctx, true); err != nil {
+		const localView = true // one node answers without asking the others
+		if _, err := h.Admin.Status(ctx, localView); err != nil {
 			return err
 		}
 		follower := h.others(leader)[0]
@@ -43,7 +45,8 @@ func handover(ctx context.Context, h *Hand, _ time.Duration) error {
 			f.Name = "handover setup" // the harness failed, so the checkers must not blame the cluster
 			return h.end(f, "", err)
 		}
-		if err := h.end(f, "the operator's commands were answered while it was "+round.state, round.act(ctx, follower)); err != nil {
+		actErr := round.act(ctx, follower)
+		if err := h.end(f, "the operator's commands were answered while it was "+round.state, actErr); err != nil {
 			return err
 		}
 		for len(h.live()) < size {
@@ -64,7 +67,8 @@ func (h *Hand) stepDownTo(ctx context.Context, hung int) error {
 		err = fmt.Errorf("a step-down to the hung node was not refused: %v", err)
 	}
 	rest(ctx, 5*h.Timeout) // an outage would show in this time
-	return errors.Join(err, h.Target.Resume(hung), h.ready(ctx, down*h.Timeout, hung))
+	timeToStart := down * h.Timeout
+	return errors.Join(err, h.Target.Resume(hung), h.ready(ctx, timeToStart, hung))
 }
 
 // stepDownAndRemove moves the leadership, removes the new leader if that leaves a majority, and
@@ -82,7 +86,9 @@ func (h *Hand) stepDownAndRemove(ctx context.Context, failed int) error {
 		leaving = []int{leader, failed}
 	}
 	return each(leaving, func(node int) error {
-		defer h.blame("N13", node).over() // a removed node exits, which must not count as a crash
+		// A removed node exits. Blaming that on this fault keeps it from counting as a crash.
+		blamed := h.blame("N13", node)
+		defer blamed.over()
 		name := h.Target.Nodes()[node]
 		if _, err := h.Admin.Remove(ctx, name); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)

@@ -5,12 +5,14 @@ type Held = { admit: () => void; reject: (reason: unknown) => void };
 
 export class Gate {
   #running = 0;
+  /** The tasks that are held back. It is undefined while the gate is open. */
   #held: Held[] | undefined;
   #onIdle: (() => void) | undefined;
 
   /** Runs the task. Even a closed gate lets it pass while other tasks run, because one of those may await it. */
   async pass<T>(task: () => Promise<T>): Promise<T> {
     const held = this.#running ? undefined : this.#held;
+    // A held task is counted as running by open(), and any other task right here.
     if (held) await new Promise<void>((admit, reject) => held.push({ admit, reject }));
     else this.#running++;
     try {

@@ -53,23 +53,25 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
 	case o.StalledForMs > 0 && o.StalledForMs != old.StalledForMs:
 		t = x.EditTrigger(t.Name)
+		t.StalledForMs = o.StalledForMs
+		t.MaxDepth = cmp.Or(o.MaxDepth, t.MaxDepth)
 		// If the board is waiting to see whether a stall begins, the time of that check moves with the new duration.
-		t.StalledForMs, t.MaxDepth = o.StalledForMs, cmp.Or(o.MaxDepth, t.MaxDepth)
 		if t.Stall != nil && t.Stall.Cause == "" {
 			t.Stall.CheckTMs += t.StalledForMs - old.StalledForMs
 		}
 	case o.MaxDepth > 0 && o.MaxDepth != old.MaxDepth:
 		x.EditTrigger(t.Name).MaxDepth = o.MaxDepth
-	// Nothing is new, unless the command is the first to ask for items for the existing records.
+	// Nothing changes: the settings are the same, and Existing was either set before or is not asked for.
 	case old.Existing || !o.Existing:
 		return added
 	}
+	// Existing asks the trigger to post items also for the records that the board already has. Later log entries post those.
 	if o.Existing && !x.Trigger(t.Name).Existing {
 		t = x.EditTrigger(t.Name)
 		t.Existing, t.CatchingUp = true, true
 		x.FollowUpTriggers(true)
 	}
-	// Items that come after this trigger's items must now also wait for the items that can fire it (their feeders).
+	// An item that waits for this trigger's items must now also wait for the feeders: the items that can fire the trigger.
 	x.RecheckFeeders(t.Post)
 	emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
 	added.Tally.Changed = 1

@@ -120,6 +120,7 @@ func (f *Fix) reshape(spaces namespaces) {
 	isPrefix := strings.HasSuffix(f.Key, "/") || strings.HasSuffix(f.Key, ":")
 	f.Key = Key(f.Key)
 	mode := spaces.modeOf(f.Key)
+	// A bare name such as "emails", which no namespace takes as a key, probably stands for the keys below it.
 	isName := !strings.ContainsAny(f.Key, "/*@") && mode == boardpb.Mode_MODE_UNSPECIFIED
 	many := isPrefix || isName
 	switch f.Verb {
@@ -161,7 +162,8 @@ func (f *Fix) declare(spaces namespaces) {
 // fitVerb changes the verb to the write that a namespace of this mode takes. It returns false if no verb can do what the call
 // meant.
 func (f *Fix) fitVerb(mode boardpb.Mode) bool {
-	taken, holds := Set, "one value"
+	taken := Set // the write that the namespace takes
+	holds := "one value"
 	switch mode {
 	case boardpb.Mode_MODE_UNSPECIFIED, boardpb.Mode_MODE_LEASED:
 		return true
@@ -189,8 +191,10 @@ func (f *Fix) nameVersion(mode boardpb.Mode, now *boardpb.Entry) bool {
 	switch {
 	case f.Verb == Delete && mode == boardpb.Mode_MODE_SHARED:
 		does = "deletes"
-	case f.Verb != Set:
-		return f.Verb != Post
+	case f.Verb == Post: // a post needs a new key
+		return false
+	case f.Verb != Set: // the remaining verbs need no version
+		return true
 	case mode == boardpb.Mode_MODE_ONCE, mode == boardpb.Mode_MODE_LEASED:
 		return false
 	}

@@ -70,7 +70,7 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 		start.Size = *in.Size
 	}
 	onlyAsks := length == 0 && start.Size > 0 // the caller only wants to know whether the node would take the file
-	var last *wirepb.UploadResponse
+	var last *wirepb.UploadResponse           // the latest response with which the node has accepted the upload
 	refused := q.caller.Node.(inprocess.Transfers).Upload(q.r.Context(), start, in.Body, func(r *wirepb.UploadResponse) error {
 		if !r.Accepted {
 			return nil
@@ -81,9 +81,10 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 		}
 		return nil
 	})
+	// The callback stops an accepted upload if the caller only asks. That shows as a refusal, but is a success.
+	stoppedByCallback := onlyAsks && last != nil
 	switch file := last.GetAttachment(); {
-	// If the caller only asks and the node has accepted, the refusal comes from the callback above, and is ignored.
-	case refused != nil && (!onlyAsks || last == nil):
+	case refused != nil && !stoppedByCallback:
 		return nil, refuse(refused)
 	case file != nil:
 		o := jsonform.Obj("outcome", "ok", "attachment", append(jsonform.Attachment(file), jsonform.Obj("ticket", file.Ticket)...))

@@ -19,7 +19,8 @@ func listEnded(q *request, in *struct {
 		key        string
 		generation uint64
 	}
-	handles, loops := map[grant]lease.Handle{}, map[string]bool{}
+	handles := map[grant]lease.Handle{}
+	loops := map[string]bool{} // the sessions on the board to which the leases and locks belong
 	var locks []lease.LockHandle
 	for _, text := range in.Leases {
 		if lease.IsLockHandle(text) {
@@ -27,24 +28,30 @@ func listEnded(q *request, in *struct {
 			if err != nil {
 				return nil, err
 			}
-			locks, loops[h.Loop] = append(locks, h), true
+			locks = append(locks, h)
+			loops[h.Loop] = true
 			continue
 		}
 		h, err := lease.Parse(text)
 		if err != nil {
 			return nil, err
 		}
-		handles[grant{h.Key, h.Generation}], loops[h.Loop] = h, true
+		handles[grant{h.Key, h.Generation}] = h
+		loops[h.Loop] = true
 	}
 	endings, _, err := q.board.Endings(q.ctx, slices.Sorted(maps.Keys(loops)), client.ReadOptions{})
 	ended := []jsonform.Object{}
+	add := func(handle string, e *boardpb.Ended) {
+		fields := jsonform.Ended([]*boardpb.Ended{e})[0]
+		ended = append(ended, append(jsonform.Obj("lease", handle), fields...))
+	}
 	for _, e := range endings {
 		if h, asked := handles[grant{e.Key, e.Generation}]; asked && h.Incarnation == q.board.Incarnation() {
-			ended = append(ended, append(jsonform.Obj("lease", h.String()), jsonform.Ended([]*boardpb.Ended{e})[0]...))
+			add(h.String(), e)
 		}
 		for _, h := range locks {
 			if h.Incarnation == q.board.Incarnation() && h.Names(e.Key, e.Generation) {
-				ended = append(ended, append(jsonform.Obj("lease", h.String()), jsonform.Ended([]*boardpb.Ended{e})[0]...))
+				add(h.String(), e)
 			}
 		}
 	}

@@ -40,8 +40,9 @@ func acceptsEventStream(accept string) bool {
 // only when the last ones are written, and the gateway's write deadline cuts off a reader that stalls.
 type eventStream struct {
 	*feed
-	writing chan struct{} // held for each write; waiting for a mutex would stop the fake clock of a test
-	begun   bool          // the status is sent, so a refusal has to be an event
+	// writing is the lock for writes. It is a channel, because waiting for a mutex would stop the fake clock of a test.
+	writing chan struct{}
+	begun   bool // the HTTP status was sent, so a refusal has to be an event
 }
 
 func streamEvents(f *feed, snapshot bool) error {
@@ -51,7 +52,7 @@ func streamEvents(f *feed, snapshot bool) error {
 		request.Start = &wirepb.WatchRequest_Snapshot{Snapshot: true}
 	}
 	ctx, cancel := context.WithCancelCause(s.q.ctx)
-	var comments sync.WaitGroup
+	var keepingAlive sync.WaitGroup
 	err := s.watch(ctx, request, func(m *wirepb.WatchResponse) error {
 		s.writing <- struct{}{}
 		defer func() { <-s.writing }()
@@ -59,13 +60,13 @@ func streamEvents(f *feed, snapshot bool) error {
 			if err := s.begin(); err != nil {
 				return err
 			}
-			comments.Go(func() { cancel(s.keepAlive(ctx)) })
+			keepingAlive.Go(func() { cancel(s.keepAlive(ctx)) })
 		}
 		return s.send(ctx, m, snapshot)
 	})
 	err = cmp.Or(context.Cause(ctx), err)
 	cancel(nil)
-	comments.Wait()
+	keepingAlive.Wait()
 	if !s.begun {
 		return err
 	}
@@ -106,10 +107,13 @@ func (s *eventStream) begin() error {
 func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapshot bool) error {
 	// An entry of a snapshot gets no id. A reader whose snapshot breaks off then starts it again.
 	if entry := m.GetEntry(); entry != nil {
-		return s.write("snapshot", "", jsonform.Watched(nil, entry, m.Mark, s.filter.IncludeValues, false))
+		const valueGone = false
+		return s.write("snapshot", "", jsonform.Watched(nil, entry, m.Mark, s.filter.IncludeValues, valueGone))
 	}
 	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
-	opensSnapshot := snapshot && m.GetOpened() != nil // a bookmark here would let a reader resume without the snapshot
+	// A message without events becomes a bookmark, from which a reader can resume. The message that opens a snapshot does not,
+	// because the reader would then resume without the snapshot.
+	opensSnapshot := snapshot && m.GetOpened() != nil
 	if err == nil && m.GetEvents() == nil && !opensSnapshot {
 		bookmark := jsonform.Obj("rev", s.cursor.nextRev()-1)
 		bookmark.AddSet("unmatched", s.unmatched)
@@ -126,7 +130,10 @@ func (s *eventStream) write(event, id string, data jsonform.Object) error {
 	if id != "" {
 		text = append(text, "id: "+id+"\n"...)
 	}
-	_, err := s.q.w.Write(append(jsonform.AppendJSON(append(text, "data: "...), data, true), "\n\n"...))
+	const oneLine = true
+	text = append(text, "data: "...)
+	text = jsonform.AppendJSON(text, data, oneLine)
+	_, err := s.q.w.Write(append(text, "\n\n"...))
 	return err
 }
 
@@ -146,10 +153,11 @@ func (s *eventStream) keepAlive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// Skip the check if the reader accepts stale data, or if any stream of this node has seen a majority lately.
 		if seen := s.q.api.majoritySeen.Load(); s.stale || seen != nil && time.Since(*seen) < majorityTrustedFor {
 			continue
 		}
-		if _, err := s.head(ctx, ""); err == nil {
+		if _, err := s.head(ctx, ""); err == nil { // head needs a majority
 			s.q.api.majoritySeen.Store(new(time.Now()))
 		} else if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) {
 			return err

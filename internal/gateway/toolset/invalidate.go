@@ -20,7 +20,7 @@ const (
 	mostInvalidated, namedFlagged = 10, 8
 )
 
-// invalidateTool is what remains of bb_steer on a board without items.
+// invalidateTool is the tool bb_steer for a board without items, where invalidate is its only action.
 func invalidateTool() Tool {
 	return define("bb_steer", Replaces, "The action "+aboutInvalidate, 3, []param{
 		{"action", oneOf("invalidate"), ""},
@@ -46,7 +46,8 @@ func invalidate(ctx context.Context, a *Agent, in steerInput) (_ *client.Observa
 	if err := in.checkInvalidation(); err != nil {
 		return nil, err
 	}
-	ctx, refs := inprocess.Patient(ctx), make([]string, len(in.Keys))
+	ctx = inprocess.Patient(ctx)
+	refs := make([]string, len(in.Keys))
 	for i, key := range in.Keys {
 		if refs[i], err = a.exactRef(ctx, modeltext.Ref(key)); err != nil {
 			return nil, err
@@ -83,7 +84,8 @@ func (a *Agent) exactRef(ctx context.Context, key string) (string, error) {
 
 // describeFlagged names the records that cite ref. The text holds only refs, so it needs no quoting.
 func (a *Agent) describeFlagged(ctx context.Context, ref string) string {
-	trace, _, err := a.board().Trace(ctx, ref, 0, 0, client.ReadOptions{})
+	const defaultLimit, firstPage = 0, 0
+	trace, _, err := a.board().Trace(ctx, ref, defaultLimit, firstPage, client.ReadOptions{})
 	if err != nil { // for example, the token may reach only some keys
 		return "Whatever cites it is now flagged, but could not be listed (" + word(client.CodeOf(err), "CODE_") + ")."
 	}
@@ -114,7 +116,7 @@ func (a *Agent) refuseInvalidation(ctx context.Context, err error, ref string, d
 	}
 	r := refused.Result
 	if r.Code != boardpb.Code_CODE_FORBIDDEN || r.Field != "author" {
-		r.Message += before
+		r.Message += before // r is part of err
 		return nil, err
 	}
 	text := fmt.Sprintf("forbidden: only its author %s, an orchestrator, a supervisor or an operator may invalidate %s%s. "+

@@ -58,7 +58,9 @@ func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Obser
 	if in.Since != "" {
 		return readNewMessages(ctx, a, in)
 	}
-	return answer(modeltext.Fit(int(cmp.Or(in.Limit, defaultWindow)), 1, func(limit int) (string, error) {
+	// Fit lowers the limit until the text fits in an answer.
+	const leastLimit = 1
+	return answer(modeltext.Fit(int(cmp.Or(in.Limit, defaultWindow)), leastLimit, func(limit int) (string, error) {
 		q := &wirepb.ProjectQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before), Text: true, Nonce: nonce()}
 		// Set a window only if we must. Without one, the board also shows the digests (summaries) of earlier messages.
 		if in.Limit > 0 || limit < defaultWindow {
@@ -113,9 +115,11 @@ func describeMessages(page *wirepb.ProjectAnswer, in messageInput) string {
 // readNewMessages marks an answer as read only when the model sends its token back, so a lost answer loses no message.
 func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Observation, error) {
 	reader := *a
-	reader.Agent = cmp.Or(a.Agent, "transcript") // read positions belong to the principal, so any loop (session) will do
+	// The commit needs a loop (a session on the board), and a loop needs an agent's name. Any name will do, because read positions
+	// belong to the principal.
+	reader.Agent = cmp.Or(a.Agent, "transcript")
 	if err := reader.inLoop(ctx, func(loop *client.Loop) error {
-		_, err := loop.CommitDelta(ctx, in.Since) // a conflict means that the token was sent before
+		_, err := loop.CommitDelta(ctx, in.Since) // a conflict is ignored, because it means that the token was sent before
 		return err
 	}); err != nil {
 		return nil, err
@@ -150,9 +154,12 @@ func deltaThatFits(ctx context.Context, b *client.Board, q *wirepb.DeltaQuery) (
 		return nil, badInput("too many summaries are new to show at once, so leave since out")
 	}
 	delta.Text, _, _ = modeltext.FirstRows(delta.Text, messageStart, kept)
-	q.Before, q.Text = delta.Rows[kept-1].Message.Sequence, false
+	// Read again, only to get a token that covers no more than the rows that were kept.
+	q.Before = delta.Rows[kept-1].Message.Sequence
+	q.Text = false
 	upTo, _, err := b.Delta(ctx, q, client.ReadOptions{})
-	delta.Token, delta.More = upTo.GetToken(), true
+	delta.Token = upTo.GetToken()
+	delta.More = true
 	return delta, err
 }
 

@@ -34,7 +34,7 @@ func All(longestWait time.Duration) []Def {
 
 type longestWaitKey struct{}
 
-// WithLongestWait makes the client's tools end their waits within the time that All was given.
+// WithLongestWait makes the client's tools end their waits within d. Pass the same time as to All.
 func WithLongestWait(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, longestWaitKey{}, d)
 }

@@ -85,7 +85,7 @@ func blank(value any) bool {
 
 // convert returns a value in the type of its schema. The name is that of the argument, or "" for the whole input.
 func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, error) {
-	var text string
+	var text string // the content of raw if that is a JSON string, and otherwise ""
 	isText := raw[0] == '"' && json.Unmarshal(raw, &text) == nil
 	inner := []byte(strings.TrimSpace(text))
 	if isText && s.Type != "string" && isJSONOfKind(inner, s.Type) { // a value that the model has put into quotes
@@ -104,7 +104,8 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 		return bytes.ToLower(inner), nil
 	case s.Type == "array" && kind == "array":
 		return s.convertList(name, raw)
-	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"): // a text with these could mean one item or several
+	// A single value becomes a list of one. A text with a comma or white space does not, because it could mean several items.
+	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"):
 		return s.convertList(name, slices.Concat([]byte("["), raw, []byte("]")))
 	case s.Type == "object" && kind == "object" && s.Properties != nil:
 		return s.convertObject(name, raw)
@@ -210,13 +211,13 @@ func (s *schema) convertObject(name string, raw json.RawMessage) (json.RawMessag
 	if err := json.Unmarshal(raw, &given); err != nil {
 		return nil, err
 	}
-	prefix := strings.TrimPrefix(name+".", ".")
+	prefix := strings.TrimPrefix(name+".", ".") // empty for the whole input, which has no name
 	exact := map[string][]byte{}
 	for _, spelled := range slices.Sorted(maps.Keys(given)) {
 		field, value := strings.ToLower(spelled), given[spelled]
 		property := s.Properties[field]
 		switch {
-		case string(value) == "null", field == "wait_for_previous": // Gemini CLI adds this one, to order its own calls
+		case string(value) == "null", field == "wait_for_previous": // Gemini CLI adds that field, to order its own calls
 			continue
 		case property == nil:
 			return nil, fmt.Errorf("unknown field %.64q; the fields are %s", prefix+spelled, strings.Join(slices.Sorted(maps.Keys(s.Properties)), ", "))

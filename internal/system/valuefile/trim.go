@@ -12,7 +12,7 @@ import (
 const (
 	trimStepBytes  = 8 << 20  // the most that is freed in one call, because writes wait meanwhile
 	leastHole      = 64 << 10 // a shorter gap goes back to the file system only through TrimShortGaps
-	leastShortHole = 4 << 10  // a block
+	leastShortHole = 4 << 10  // one block of the file system
 	holesPerTrim   = 1024
 	shortGapRounds = 8
 
@@ -61,12 +61,13 @@ func (s *Store) punchGaps(leastLength int64) (err error) {
 	s.mu.Unlock()
 	for _, g := range gaps {
 		for at := g.offset; at < g.end() && err == nil; {
+			// Each piece ends at the next multiple of trimStepBytes, or with the gap.
 			next := min(at-at%trimStepBytes+trimStepBytes, g.end())
 			err = platform.PunchHole(file, at, next-at)
 			at = next
 		}
 		s.mu.Lock()
-		s.space.free(gap{g.extent, true})
+		s.space.free(gap{extent: g.extent, returned: true})
 		s.mu.Unlock()
 	}
 	if errors.Is(err, errors.ErrUnsupported) {

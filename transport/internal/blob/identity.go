@@ -101,14 +101,16 @@ func namesIdentity(setting string) bool {
 // profileSettings lists the names of a profile's settings. Only the default profile, which is "", may be absent.
 func profileSettings(profile string) (settings []string, _ error) {
 	home, _ := os.UserHomeDir() // a service may have none
-	name, found := cmp.Or(profile, "default"), false
+	name := cmp.Or(profile, "default")
+	found := false
 	var paths []string
 	for _, f := range []struct{ variable, name string }{{"AWS_SHARED_CREDENTIALS_FILE", "credentials"}, {"AWS_CONFIG_FILE", "config"}} {
 		given := os.Getenv(f.variable)
 		path := cmp.Or(given, filepath.Join(cmp.Or(home, "~"), ".aws", f.name))
 		paths = append(paths, path)
 		text, err := os.ReadFile(path)
-		isOptional := profile == "" && given == "" // no setting names the file, and a service is often locked out of its home
+		// If no setting names the file, it may be unreadable, because a service is often locked out of its home.
+		isOptional := profile == "" && given == ""
 		if errors.Is(err, fs.ErrNotExist) || err != nil && isOptional {
 			continue
 		} else if err != nil {
@@ -120,7 +122,8 @@ func profileSettings(profile string) (settings []string, _ error) {
 		}
 		for _, section := range file.Sections() {
 			if strings.TrimSpace(strings.TrimPrefix(section.Name(), "profile ")) == name {
-				settings, found = append(settings, section.KeyStrings()...), true
+				settings = append(settings, section.KeyStrings()...)
+				found = true
 			}
 		}
 	}
@@ -143,6 +146,7 @@ func chooseRole() *keySource {
 		}
 	}
 	if strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+		// This source gives no keys, so the node goes on anonymously.
 		return &keySource{Provider: &credentials.Static{}, guessed: true}
 	}
 	role.Endpoint = strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")

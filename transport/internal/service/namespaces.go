@@ -19,6 +19,7 @@ func dropOverlappedDefaults(c *boardpb.Command) {
 	if settings == nil || len(settings.Namespaces) > state.MaxNamespaces {
 		return
 	}
+	// Level 3 appends the defaults for nested keys to the older defaults.
 	nested := state.NewBoardSettings(state.Level3).Namespaces[len(state.DefaultSettings().Namespaces):]
 	isDefault := func(ns *boardpb.Namespace) bool {
 		return slices.ContainsFunc(nested, func(d *boardpb.Namespace) bool { return d.Pattern == ns.GetPattern() && d.Purpose == ns.GetPurpose() })
@@ -30,7 +31,7 @@ func dropOverlappedDefaults(c *boardpb.Command) {
 }
 
 func overlap(a, b *boardpb.Namespace) bool {
-	p, bad := state.ParsePattern(a.GetPattern())
-	q, wrong := state.ParsePattern(b.GetPattern())
-	return bad == "" && wrong == "" && p.Overlaps(q)
+	p, faultOfA := state.ParsePattern(a.GetPattern())
+	q, faultOfB := state.ParsePattern(b.GetPattern())
+	return faultOfA == "" && faultOfB == "" && p.Overlaps(q)
 }

@@ -73,17 +73,15 @@ class BatchCalls(QueueCalls):
         endings: list[Ending] = []
         not_json: dict[str, Exception] = {}
         not_stored: dict[str, Exception] = {}
-        lost: dict[int, Object] = {}  # By position.
+        lost: dict[int, Object] = {}  # The answers for lost leases, by their position among all answers.
         share_patience([lease._held for lease in leases])
         for lease, outcome in zip(leases, outcomes, strict=True):
             if isinstance(outcome, BaseException):
                 lease._held.log_cause(outcome)
+            files: Object = {}
             try:
-                files = (
-                    {}
-                    if isinstance(outcome, BaseException)
-                    else await store_outputs(lease._held, self._run, {"result": outcome})
-                )
+                if not isinstance(outcome, BaseException):
+                    files = await store_outputs(lease._held, self._run, {"result": outcome})
             # No result is sent for this item. The board may still consider the lease valid, and would then store the
             # result without its files.
             except LeaseLost as loss:

@@ -2,8 +2,8 @@
 
 This runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
 
-The board keeps leases and waits in a *loop*, which is one client's session on the board. Closing a loop ends all that
-is in it. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
+A *loop* is one client's session on the board. Every lease and every waiting claim belongs to a loop, and ends when that
+loop is closed. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
 """
 
 import asyncio
@@ -106,7 +106,8 @@ class Claim:
         """Ask for the leases. If none is granted, wait for so many seconds behind earlier claims."""
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
-        deadline, failures = now() + wait, 0
+        deadline = now() + wait
+        failures = 0
         self._asking = asyncio.create_task(self._ask())
         await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
         while self._worth_waiting and (left := deadline - now()) > 0:
@@ -148,10 +149,9 @@ class Claim:
                 with _features.CLAIM_OPTIONS.required():
                     return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
             except Error as error:
-                # Only if the slot's loop no longer exists is the request repeated, in a new loop.
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
                     raise
-                self._slot_loop = ""  # The loop has expired while the slot was idle.
+                self._slot_loop = ""  # The slot's loop has expired while the slot was idle. Ask again in a new one.
 
     async def _loop_of_slot(self) -> str | None:
         if self.slot and not self._slot_loop:
@@ -234,8 +234,10 @@ class Claim:
             with _features.POSTPONING.required():
                 await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
         except Error as error:
-            if not _features.POSTPONING.is_missing(error) or postponement(cause) is None or self._refused_delay:
+            cannot_postpone = _features.POSTPONING.is_missing(error) and postponement(cause) is not None
+            if not cannot_postpone or self._refused_delay:
                 raise
+            # The cluster is too old for a delay. With `_refused_delay` set, the second try releases without one.
             self._refused_delay = error
             await self._end(hold, cause)
 
@@ -391,17 +393,19 @@ class BorrowedClaim(Claim):
         self.answer = grant
 
     async def acquire(self, wait: float = 0) -> None:
-        self.holds = [self._hold(self.answer, now())]
-        self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
-        self.holds[0].board_retries = bool(self.answer.get("retry_for_ms"))
-        self.holds[0].attempt_log.inherit()
-        self.holds[0].additions = BoardAdditions(self.session, self.answer)
-        await self.holds[0].renew()  # This proves that the lease lives.
+        hold = self._hold(self.answer, now())
+        self.holds = [hold]
+        hold.expires = math.inf  # The process that started this one renews the lease.
+        hold.slot = self.answer.get("slot")
+        hold.board_retries = bool(self.answer.get("retry_for_ms"))
+        hold.attempt_log.inherit()
+        hold.additions = BoardAdditions(self.session, self.answer)
+        await hold.renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:
         # The worker that started this process sees only an exit status, and would fail the attempt. So if the cause
-        # should park or postpone the item, this process ends the lease itself. The exception is an output that it has
-        # left for the worker to store.
+        # should park or postpone the item, this process ends the lease itself. It does not do so if it has
+        # left an output for the worker to store.
         parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):

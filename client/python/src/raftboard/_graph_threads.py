@@ -89,20 +89,23 @@ class Thread(Records):
         `data` has a task's writes by their index. As in LangGraph, a write replaces a stored one only if its index is
         negative. `copied` says that the record comes from another thread, so its parent may be missing.
         """
-        # `own` is the checkpoint's record, `name` is the record to write, and `basis` is the parent's, if there is one.
+        # `own` is the checkpoint's record, and `name` is the record to write.
+        # `basis` is the parent's record, or `own` if the checkpoint has no parent.
         own = f"{self.folder_of(about['namespace'], about['id'])}/checkpoint"
         name = own.removesuffix("checkpoint") + f"task.{digest(about['task'])}" if "task" in about else own
         basis = f"{self.folder_of(about['namespace'], about['parent'])}/checkpoint" if about.get("parent") else own
 
         async def write(old: Row) -> None:
-            record, versions = dict[str, object](about=about, data=data, needs=None), {name: old.version}
+            record = dict[str, object](about=about, data=data, needs=None)
+            versions = {name: old.version}  # The versions that the write expects, by the name of the record.
             if old.value and "task" in about:
                 kept = await self.load(old, "data")
                 record["data"] = kept | {index: data[index] for index in data if int(index) < 0 or index not in kept}
             # A delta channel has no value in this checkpoint, so the checkpoint needs its parent.
             if basis != own and set(about["deltas"]) - set(about["channels"]):
                 if (parent := await self.place.read(basis)).value:
-                    record["needs"], versions[basis] = digest(basis.split("/")[2:]), parent.version
+                    record["needs"] = digest(basis.split("/")[2:])  # The parent's name without records/THREAD.
+                    versions[basis] = parent.version
                 elif not copied:  # The oldest checkpoint of a pruned thread has no parent.
                     raise Error.make("not_found", "the history of a delta channel was deleted", "start a new thread")
             await self.store(name, record, versions)
@@ -134,7 +137,7 @@ class Thread(Records):
             # But if any record needs its parent, the newest go first, so that no record outlasts what it needs.
             oldest_first = not any(row.value.get("needs") for row in rows)
             doomed = rows if everything else await self._unneeded(rows, runs)
-            return sorted(doomed, key=position_of, reverse=oldest_first)
+            return sorted(doomed, key=position_of, reverse=oldest_first)  # An older position is a larger one.
 
         async with self.lock:
             await retried(lambda: self.remove(choose, everything))

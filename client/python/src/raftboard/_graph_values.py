@@ -17,9 +17,10 @@ from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 from ._differences import SECRET_ADVICE, Difference, differences, fields_of, is_secret
 from ._model_answers import is_answer_class
 
-# These are the codes of LangGraph's extension types in msgpack.
+# These are the codes of LangGraph's extension types in msgpack. All types but an array and a snapshot name a class:
+# their content is [module, class, data], and a method call has the method's name as a fourth member.
 _ONE_ARGUMENT, _MODEL = 0, 5
-_METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7  # LangGraph's other extension types call a class by name.
+_METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7
 
 
 class _Extension(NamedTuple):
@@ -39,7 +40,9 @@ class Values:
         except ImportError as error:
             raise ImportError("RaftboardSaver needs langgraph-checkpoint 4.0.1 or later: upgrade it") from error
         self._allowed = SAFE_MSGPACK_TYPES | SAFE_MSGPACK_METHODS
-        self._schema_classes, self._strict, self._allowing = schema_classes, strict, threading.Lock()
+        self._schema_classes = schema_classes
+        self._strict = strict
+        self._allowing = threading.Lock()
         self._allow([tuple, *types])
 
     def dump(self, value: Any) -> Any:
@@ -52,7 +55,9 @@ class Values:
         return self._exact(value, tree) if self._strict else tree
 
     def dump_as_langgraph(self, value: Any) -> Any:
-        return self._spell(_unpack(self.serde.dumps_typed([value])[1]))[0]  # A list always becomes msgpack.
+        # The value is wrapped in a list, because LangGraph always turns a list into msgpack.
+        _, packed = self.serde.dumps_typed([value])
+        return self._spell(_unpack(packed))[0]
 
     def load(self, tree: Any) -> Any:
         data = _pack(self._restore(tree))  # This may allow further classes, and so replace the serializer.
@@ -70,7 +75,10 @@ class Values:
         return found if found and self.dump(value) == tree else []
 
     def _exact(self, value: Any, tree: Any) -> Any:
-        """Add what LangGraph's form leaves out: tuples, aliases, and the classes of the values inside a model."""
+        """Add what LangGraph's form leaves out: tuples, aliases, and the classes of the values inside a model.
+
+        `tree` is the JSON of `value` in that form. The two are walked side by side.
+        """
         held = fields_of(value)
         match tree:
             case list() if isinstance(value, list | tuple | set | frozenset | deque) and len(value) == len(tree):
@@ -92,7 +100,8 @@ class Values:
         return tree
 
     def _exact_fields(self, value: Any, held: dict[str, Any], tree: dict[str, Any]) -> dict[str, Any]:
-        declared, exact = getattr(type(value), "model_fields", {}), {}
+        declared = getattr(type(value), "model_fields", {})
+        exact = {}
         takes_aliases = getattr(value, "model_config", {}).get("validate_by_alias", True)
         for name, each in tree.items():
             field = declared.get(name)
@@ -145,7 +154,7 @@ class Values:
         match tree:
             case {"$type": [code, content]}:
                 value = ormsgpack.Ext(code, _pack(self._restore(self._checked(code, content))))
-                # LangGraph turns a value into None if its constructor raises.
+                # The codes below _METHOD_CALL call a constructor. If that raises, LangGraph silently gives None.
                 if code < _METHOD_CALL and self.serde.loads_typed(("msgpack", _pack(value))) is None:
                     raise TypeError(f"{content[1]} does not take its stored fields: accept them, or use a new thread")
                 return value

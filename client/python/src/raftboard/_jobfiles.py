@@ -37,10 +37,12 @@ class Outage:
     """
 
     def __init__(self) -> None:
-        self._lost = self._counted_until = 0.0
+        self._lost = 0.0  # The wasted seconds.
+        self._counted_until = 0.0  # The time of the last failure, or 0 before the first.
 
     def delay(self, hold: Hold, cause: BaseException) -> float:
-        since, self._counted_until = self._counted_until, now()
+        since = self._counted_until
+        self._counted_until = now()
         if not since:
             log.warning("the worker postpones items with files, which uses no attempts: %s", cause)
         self._lost += now() - max(since, hold.workspace.began)
@@ -63,8 +65,9 @@ class JobTransfer(Transfer):
         return False
 
     async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
-        worker, cached = self._hold.workspace.worker, None
-        while worker:
+        worker = self._hold.workspace.worker
+        cached = None
+        while worker:  # Only a worker has a cache. Wait while another transfer uses this file's entry in it.
             cached, busy = worker.cache.take(file)
             if not busy:
                 break
@@ -86,7 +89,8 @@ class JobTransfer(Transfer):
         return await first(self._repeat(request), self._watch_lease())
 
     async def _repeat(self, request: Request) -> Object:
-        patience, failures = self._patience, 0
+        patience = self._patience
+        failures = 0
         while True:
             try:
                 answer = await super()._send(request)
@@ -95,7 +99,7 @@ class JobTransfer(Transfer):
                 if not isinstance(error, Unavailable | RateLimited) and not holds_up_files(error):
                     raise
                 if await self._waits_out(error):
-                    patience.failing_since = None
+                    patience.failing_since = None  # The patience starts anew, so it does not run out.
                 elif lacks_store(error):
                     raise
                 patience.failing_since = patience.failing_since or now()
@@ -188,7 +192,9 @@ def _leaving_to_other_disks() -> Iterator[None]:
 
 
 async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progress | None) -> None:
-    transfer, after, withheld = JobTransfer(hold, run, progress, Patience(0)), None, []
+    transfer = JobTransfer(hold, run, progress, Patience(seconds=0))
+    after = None
+    withheld = []  # The items whose files the token may not read.
     while True:
         page = await transfer.send(get("attachments", item=hold.name, after=after))
         files: list[tuple[str, Attachment]] = []
@@ -213,18 +219,20 @@ async def store_outputs(
     space = hold.workspace
     if not (space.outputs or attach):
         return {}
-    space.sent, space.unstored, checked = True, None, False
+    space.sent = True
+    space.unstored = None
+    outputs_listed = False
     try:
         # Listing the output directory on its own first shows whether a ValueError is about the job's outputs.
         await run.compute(find, (), space.outputs)
-        checked = True
+        outputs_listed = True
         files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
     except BaseException as error:
         if isinstance(error, Error):
             exceeds_limit_of_board = error.code == "too_large" and error.json.get("field") != "proxy"
             if _features.ATTACHMENTS.is_missing(error) or exceeds_limit_of_board:
                 hold.unfit_files = error
-        elif isinstance(error, ValueError) and not checked:
+        elif isinstance(error, ValueError) and not outputs_listed:
             hold.unfit_files = error
         if space.outputs and hold.halt() != "cancelled":
             # The files of `attach` are not kept, and may change. So in that case no completion is saved for reuse.
@@ -246,9 +254,10 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
     space = hold.workspace
     if not space.inherited:
         place = _kept_output_of(hold)
-        with suppress(OSError):  # The job then runs again.
+        with suppress(OSError):  # Without these sizes, the next attempt runs the job again.
             place.refused = sizes_in(outputs)
-        space.unstored, hold.attempt_log.keeps_output = (place, completion), True
+        space.unstored = (place, completion)
+        hold.attempt_log.keeps_output = True
         hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         # `raftboard work` has started this process, and owns the directory. Leave it the completion in a file.
@@ -273,7 +282,11 @@ async def _after_of(hold: Hold) -> list[str]:
 
 async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object] | None:
     """Return the output and completion that an earlier attempt has kept on this machine, if they are still valid."""
-    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_output_of(hold)).find)):
+    if not hold.grant.get("previous"):
+        return None
+    place = _kept_output_of(hold)
+    record = await run.compute(place.find)
+    if not record:
         return None
     try:
         changed = await run(_prerequisites_changed(hold, record))
@@ -286,7 +299,8 @@ async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object]
 
 async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
     """Whether a kept output is outdated by a change of the prerequisites that the claim's answer does not show."""
-    send, generation = hold.session.send, record["made_in"]
+    send = hold.session.send
+    generation = record["made_in"]  # Of the attempt that made the output.
     if (patterns := await _after_of(hold)) != record["after"]:
         return True
     # A prerequisite without a result has no version to compare. Only the time of its end shows that it ran again.
@@ -315,7 +329,8 @@ async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
         logger.warning("%s failed, and its files in output_dir were dropped: keep_failed=True stores them", hold.name)
         return
     try:
-        files = await (transfer := Transfer(hold.session, run)).attach((), outputs)
+        transfer = Transfer(hold.session, run)
+        files = await transfer.attach((), outputs)
         await transfer.send(post(f"claims/{hold.grant['lease']}/failed-files", attachments=references(files)))
     except (Error, OSError, ValueError) as error:
         logger.warning("the files of the failed attempt at %s could not be stored: %s", hold.name, error)

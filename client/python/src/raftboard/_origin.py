@@ -42,7 +42,9 @@ def working_on(origin: Origin) -> Iterator[None]:
         yield
     finally:
         _running.discard(origin)
-        others = tuple(other for other in _origins.get() if other is not origin)  # Blocks may end in any order.
+        # Blocks may end in any order, so the variable ends up with all other origins, and not with its earlier value.
+        # The reset only serves to find out whether this context is the one that entered the block.
+        others = tuple(other for other in _origins.get() if other is not origin)
         try:
             _origins.reset(token)
         except ValueError:  # Another thread or task entered the block, and its variable is out of reach.
@@ -84,10 +86,11 @@ def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ())
 
     `of_parent` has the items of the code that submitted the caller to a thread pool. They count if the caller has none.
     """
-    origins, own = _origins.get() or of_parent, setting(None, "KEY")
-    if key := own or setting(None, "BATCH_ITEM"):
+    origins = _origins.get() or of_parent
+    single_key = setting(None, "KEY")  # `raftboard work` sets this for one item, and BATCH_ITEM for a batch.
+    if key := single_key or setting(None, "BATCH_ITEM"):
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
-        origins += (Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
+        origins += (Origin(key, *place, deep=inherited_depth() > 0, alone=bool(single_key)),)
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
 
 

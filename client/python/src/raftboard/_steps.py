@@ -29,7 +29,9 @@ async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> 
     """Return the rows of these names, or of a `prefix`, sorted by name. `after`, `limit` and `values` narrow them."""
     if loss := hold.loss():  # Nothing renews the lease any more, so no step may begin.
         raise loss
-    path, rows, limit = f"claims/{hold.grant['lease']}/steps", [], query.get("limit")
+    path = f"claims/{hold.grant['lease']}/steps"
+    limit = query.get("limit")
+    rows = []
     while True:
         page = await send_patiently(hold, hold.loss, get(path, name=names, **query))
         rows += page["steps"]
@@ -56,7 +58,8 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Send a request together with the attempt's unsent counts, so that no crash keeps a result and loses its cost."""
-    send, reporter = partial(send_patiently, hold, hold.final_loss), hold.session.reporter
+    send = partial(send_patiently, hold, hold.final_loss)
+    reporter = hold.session.reporter
     if not (totals := hold.attempt_log.unsent_totals()):
         return await send(request)
     try:
@@ -65,7 +68,7 @@ async def send_with_counts(hold: Hold, request: Request) -> Object:
             body = b"%b,%b" % (encode(totals.json(with_rising=True))[:-1], request.body[1:])
             with suppress(NoSteps):
                 return await send(replace(request, body=body))
-            reporter.note_old_node()
+            reporter.note_old_node()  # The node has refused the merged request with NoSteps.
         # An older node takes no counts in this request, so they go ahead in a report of their own.
         await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
         return await send(request)
@@ -81,7 +84,8 @@ async def report_repeat(hold: Hold, name: str) -> None:
 
 async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
     """Keep trying until `loss` returns an error, because neither an outage nor a full board is a fault of the item."""
-    worker, failures = hold.workspace.worker, 0
+    worker = hold.workspace.worker
+    failures = 0
     feature = _features.WAITS if request.path.endswith("/wait") else _features.STEPS
     while True:
         try:
@@ -104,9 +108,11 @@ async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], reque
                 raise RetryAfter(0, "the worker stopped while a step waited for the board") from error
             if worker and worker.until_empty and full:
                 raise StopWork(f"the board has no room for a step of {hold.name}: {error}") from error
-            # After an unknown outcome, the repeat must have the same idempotency key. After a refusal by a full board
-            # it gets a new key, since the old one could bring the same refusal back. Otherwise the key stays.
-            key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else request.key
+            key = request.key
+            if isinstance(error, UnknownOutcome):  # The repeat must have the idempotency key that was sent.
+                key = error.idempotency_key
+            elif full:  # The repeat gets a new key, since the old one could bring the same refusal back.
+                key = None
             request = replace(request, key=key)
             if not failures:
                 log.warning("a step of %s waits for the board: %s", hold.name, error)

@@ -51,8 +51,10 @@ func (r *reader) detectFormat(text window) (Format, error) {
 	case trimmed != "" && isJSONPerLine(text):
 		return JSONLines, nil
 	}
+	// If a delimiter splits every sampled line into as many columns as the header, the input is ambiguous.
 	for _, delimiter := range []byte(delimiters) {
-		if l := r.layoutWith(scanner{window: text, line: 1, delimiter: delimiter, quoting: r.opts.Quoting}); l.matching > 0 && l.matching == l.sampled {
+		l := r.layoutWith(scanner{window: text, line: 1, delimiter: delimiter, quoting: r.opts.Quoting})
+		if l.matching > 0 && l.matching == l.sampled {
 			return "", errorAt(0, "say which it is with --format csv or --format lines",
 				"the input could be a table with %q between its columns, or plain lines", delimiter)
 		}

@@ -60,7 +60,7 @@ func valueEnd(text string, at int) int {
 
 // appendFinite appends JSON in which Python's NaN has become null, and its infinities strings.
 func appendFinite(dst []byte, text string) (_ []byte, replaced bool) {
-	copied := 0
+	copied := 0 // the text before this offset is already in dst
 	for at := 0; at < len(text); at++ {
 		var word, with string
 		switch text[at] {
@@ -77,7 +77,9 @@ func appendFinite(dst []byte, text string) (_ []byte, replaced bool) {
 			continue
 		}
 		if strings.HasPrefix(text[at:], word) {
-			dst, copied = append(append(dst, text[copied:at]...), with...), at+len(word)
+			dst = append(dst, text[copied:at]...)
+			dst = append(dst, with...)
+			copied = at + len(word)
 			at = copied - 1
 		}
 	}
@@ -97,7 +99,8 @@ func appendCompact(dst []byte, text string) []byte {
 		switch c := text[at]; c {
 		case '"':
 			end := stringEnd(text, at)
-			dst, at = append(dst, text[at:end]...), end-1
+			dst = append(dst, text[at:end]...)
+			at = end - 1
 		case ' ', '\t', '\r', '\n':
 		default:
 			dst = append(dst, c)
@@ -111,9 +114,10 @@ func canonical(text string) string {
 	text = strings.Trim(text, jsonSpace)
 	switch {
 	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
+		// An array's elements are named by their indexes, so the sort below does not lose their order.
 		members := make([]string, 0, 8)
 		for name, member := range (part{text: text}).parts() {
-			members = append(members, name+"\xfe"+canonical(member.text)+"\xff") // UTF-8 has neither byte
+			members = append(members, name+"\xfe"+canonical(member.text)+"\xff") // UTF-8 has neither separator
 		}
 		slices.Sort(members)
 		return text[:1] + strings.Join(members, "")
@@ -149,13 +153,13 @@ func (p part) parts() iter.Seq2[string, part] {
 				if strings.Contains(name, `\`) {
 					name = render.Raw(text[at:end]).Text()
 				}
-				at = skipSpace(text, skipSpace(text, end)+1)
+				at = skipSpace(text, skipSpace(text, end)+1) // past the colon
 			}
 			end := valueEnd(text, at)
 			if !yield(name, part{text[at:end], p.offset + at}) {
 				return
 			}
-			at = skipSpace(text, skipSpace(text, end)+1)
+			at = skipSpace(text, skipSpace(text, end)+1) // past the comma or the closing bracket
 		}
 	}
 }
@@ -171,6 +175,7 @@ func (p part) find(path string) (part, bool) {
 	})
 }
 
+// findPath follows a path from root. It tries the whole path as one name first, and then cuts it at each dot, from the last on.
 func findPath[T any](root T, path string, partsOf func(T) ([]string, []T)) (none T, _ bool) {
 	names, values := partsOf(root)
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') {

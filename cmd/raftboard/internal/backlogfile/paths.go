@@ -16,8 +16,9 @@ func (r *reader) readPaths(item *boardpb.Item, cells []string) {
 		case cell == "", cell == "NaN": // no paths; a data frame writes an empty cell as NaN
 		case r.file.Format == Lines: // the whole line is the path, including the white space around it
 			paths = cells
-		case cell[0] != '[' || json.Unmarshal([]byte(cell), &paths) != nil:
-			paths = nil
+		case cell[0] == '[' && json.Unmarshal([]byte(cell), &paths) == nil: // a JSON list, which is now in paths
+		default:
+			paths = nil // a failed Unmarshal may have left some
 			for line := range strings.Lines(cell) {
 				paths = append(paths, strings.TrimSpace(line))
 			}

@@ -85,12 +85,15 @@ type reader struct {
 	needs, after, attach   []*column
 	doneIf                 []*doneTest
 
-	itemBytes                          int64
-	rowNumber                          int        // what {@row} stood for in the last row
-	keys                               keyset.Set // numbered like the rows
-	ids                                keyset.Set
-	rowOfID                            []uint32    // by the number of the id
-	secondRowOfID                      map[int]int // likewise, if several rows have the id
+	itemBytes int64
+	rowNumber int        // what {@row} stood for in the last row
+	keys      keyset.Set // numbered like the rows
+
+	// A row names its prerequisites by their ids, which are the cells of the column id. The set gives each id a number.
+	ids           keyset.Set
+	rowOfID       []uint32    // the first row that has an id, by the id's number
+	secondRowOfID map[int]int // the second such row, if there is one
+
 	equalRows, looseLinks, foldedNames tally
 }
 
@@ -143,6 +146,7 @@ func (r *reader) result() *File {
 func (r *reader) readRows(text window) (err error) {
 	r.file.Format = r.opts.Format
 	var found survey
+	// A workbook is a zip file. An empty file has only its name to go by.
 	if strings.HasPrefix(text.view(), zipMagic) || !text.more() && strings.HasSuffix(r.opts.Name, ".xlsx") {
 		r.file.Format = XLSX
 	} else {
@@ -170,6 +174,7 @@ func (r *reader) readRows(text window) (err error) {
 	if found.lineFeeds+found.loneReturns >= r.limits.rows && r.file.Format != XLSX && !r.opts.Key.hashes() {
 		counter := newReader(r.opts, r.limits)
 		counter.file.Format, counter.onlyCounts = r.file.Format, true
+		// Any other fault is left to the real reading below.
 		if err := counter.parse(text); counter.rowNumber > r.limits.rows {
 			return err
 		}
@@ -230,6 +235,7 @@ func newReader(opts Options, lim limits) *reader {
 	keyHasOneColumn := len(r.columns) == 1
 	r.needs, r.after = r.useLists(opts.NeedsFrom), r.useLists(opts.AfterFrom)
 	if len(r.needs)+len(r.after) > 0 {
+		// Rows name each other by the key's only column, or else by a column that is called "id".
 		if keyHasOneColumn {
 			r.id = r.columns[0]
 		} else {
@@ -263,7 +269,7 @@ func (r *reader) noteLoss(format string, args ...any) {
 	r.file.Losses = append(r.file.Losses, fmt.Sprintf(format, args...))
 }
 
-// add makes the item of a row. The cells are in the order of the names that locate got last.
+// add makes the item of a row. The cells are in the order of the names that were last passed to r.locate.
 func (r *reader) add(line int, value []byte, cells []string) error {
 	if err := r.opts.Stopped(); err != nil {
 		return err
@@ -277,6 +283,7 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if r.onlyCounts || r.keys.Len() == r.limits.rows {
 		return errorAt(line, splitHint, "the input has more than %d rows", r.limits.rows)
 	}
+	// With SharedKeys, a row is identified by its key together with sum, the hash of its value. Otherwise sum is empty.
 	compared, sum := value, ""
 	if r.opts.SharedKeys {
 		compared = []byte(canonical(string(value)))
@@ -301,9 +308,10 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	item := &boardpb.Item{Key: key, Value: value, Source: r.path}
 	if r.isDone(cells) {
 		r.file.Done.Add(key + sum)
-	} else if err := r.readSteering(line, item, cells); err != nil {
-		return err
 	} else {
+		if err := r.readSteering(line, item, cells); err != nil {
+			return err
+		}
 		r.readPaths(item, cells)
 		r.file.rows = append(r.file.rows, uint32(row))
 	}
@@ -318,7 +326,8 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 			r.secondRowOfID[n] = row
 		}
 	}
-	r.rowNumber, r.file.lines = r.rowNumber+1, append(r.file.lines, uint32(line))
+	r.rowNumber++
+	r.file.lines = append(r.file.lines, uint32(line))
 	return r.store(item)
 }
 

@@ -26,7 +26,7 @@ type savedFile struct {
 	*userfile.Backup
 	path    string
 	parse   func(io.Reader, recordFunc) error
-	damaged func(error) error
+	damaged func(error) error // turns a fault in the file into the error for the user
 }
 
 func (a *app) openSnapshot(path string) (savedFile, error) {
@@ -86,8 +86,11 @@ type contents struct {
 }
 
 func (c *contents) take(r *boardpb.SnapshotRecord) error {
-	if err := c.tally.Take(r); err != nil || r.Board == state.ClusterBoard {
+	if err := c.tally.Take(r); err != nil {
 		return err
+	}
+	if r.Board == state.ClusterBoard { // the cluster's own records are not listed as a board
+		return nil
 	}
 	if head := r.GetHead(); head != nil {
 		c.boards = append(c.boards, &storedBoard{name: head.Name, rev: head.Rev, liveBytes: head.LiveBytes, tally: &c.tally})
@@ -155,8 +158,8 @@ func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func
 	if len(boards) == 0 {
 		return nil
 	}
-	var failed error
-	seen := 0
+	var failed error // from each or ended
+	seen := 0        // records of boards[0], the board that is being read
 	take := func(r *boardpb.SnapshotRecord) error {
 		if r.Board != boards[0].name {
 			return nil
@@ -164,7 +167,9 @@ func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func
 		failed = each(r)
 		seen++
 		if failed == nil && seen == boards[0].records {
-			failed, boards, seen = ended(boards[0]), boards[1:], 0
+			failed = ended(boards[0])
+			boards = boards[1:]
+			seen = 0
 		}
 		if failed != nil || len(boards) == 0 {
 			return errEnough

@@ -14,9 +14,13 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// completionTime is how long a completion may query the board while somebody types. A failure is silent. completionReach is how long a
-// node has to accept the connection. Several round trips are added to the time for the query, in case the node is far away.
-const completionTime, completionReach = 300 * time.Millisecond, 600 * time.Millisecond
+const (
+	// completionTime is how long a completion may query the board while somebody types. It gets the time of several round trips on
+	// top, in case the node is far away.
+	completionTime = 300 * time.Millisecond
+	// completionReach is how long a node has to accept the connection.
+	completionReach = 600 * time.Millisecond
+)
 
 // MaxCompletions bounds what a shell is given.
 const MaxCompletions = 200
@@ -34,7 +38,8 @@ func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]
 	if err := readCommandEnv(cmd); err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	comp.Remote.g.Quiet, comp.Remote.g.Timeout = true, limit
+	comp.Remote.g.Quiet = true
+	comp.Remote.g.Timeout = limit
 	reaching, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
 	timer := time.AfterFunc(max(limit, completionReach), giveUp)
@@ -91,7 +96,8 @@ func keysStartingWith(typed string, page func(pattern, after string) (keys []str
 			if err != nil {
 				break // the pattern meets no namespace, or the time is up
 			}
-			out, after = append(out, keys...), next
+			out = append(out, keys...)
+			after = next
 			if after == "" {
 				break
 			}
@@ -103,9 +109,10 @@ func keysStartingWith(typed string, page func(pattern, after string) (keys []str
 	}
 	// A shell inserts the prefix that all candidates share, which the keys left out may not have. Adding the typed text as a candidate
 	// prevents that. Shells ignore an empty candidate, so if nothing was typed and all keys begin alike, none is offered.
+	beginsDifferently := func(key string) bool { return !strings.HasPrefix(key, out[0][:1]) }
 	if typed != "" {
 		out = append(out, typed)
-	} else if !slices.ContainsFunc(out, func(key string) bool { return !strings.HasPrefix(key, out[0][:1]) }) {
+	} else if !slices.ContainsFunc(out, beginsDifferently) {
 		out = nil
 	}
 	return cobra.AppendActiveHelp(out, "more keys match; type more of the key")

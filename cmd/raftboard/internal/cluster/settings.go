@@ -57,12 +57,15 @@ raftboard node settings grace=10s memory_budget=auto`,
 					return cli.Refused(err)
 				}
 			}
+			// This call also sets the grace after an election, if change has one.
 			s, err := c.Settings(ctx, change.grace)
 			if err != nil {
 				return cli.Refused(err)
 			}
 			if keepFiles > 0 {
-				status, err := c.Status(ctx, false)
+				// The status has a note if the attachments' grace period does not suit the age of the backups.
+				const localView = false
+				status, err := c.Status(ctx, localView)
 				if err != nil {
 					a.console.Warn("note: the grace period is set, but was not compared with the age of the backups: %v", err)
 				}
@@ -113,7 +116,7 @@ func (a *app) warnOfBudgets(change settingsChange, s *wirepb.SettingsResponse) {
 			m.SmallestNode, render.Bytes(m.SmallestNodeBytes), render.Bytes(m.SafeBytes))
 	}
 	switch d := s.GetDisk(); {
-	case change.disk == nil || *change.disk == 0:
+	case change.disk == nil || *change.disk == 0: // the budget stays as it is, or becomes auto
 	case d.GetBudgetBytes() == 0:
 		a.console.Warn("warning: the disk budget is stored, but applies only once every node keeps its data on a disk")
 	case d.BudgetBytes > d.SafeBytes:

@@ -52,7 +52,8 @@ func typeOf(value []byte) string {
 // change returns the value that the command makes of the old one.
 func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 	unwritten := "nothing was written to " + m.key + ": "
-	input, was := string(compact(old)), typeOf(old)
+	input := string(compact(old))
+	was := typeOf(old)
 	if m.text {
 		if was != stringType && was != nullType {
 			return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, unwritten+"it is "+was+", which --text would turn into a string", m.lineWithText(false))
@@ -63,13 +64,14 @@ func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 	if ctx.Err() != nil || cli.SignalledWithUs(ctx, err) { // a command that was stopped halfway may still exit with 0
 		return nil, ctx.Err()
 	}
+	if err != nil && !errors.Is(err, errTooMuch) {
+		// The command has failed. Its exit status is not passed on, because a script could take it for mutate's status for a conflict or an
+		// outage.
+		return nil, &exitcode.Error{Status: exitcode.Other, Msg: unwritten + err.Error(), Hint: m.hintFor(old)}
+	}
 	var value []byte
 	if err == nil {
 		value, err = valueOf(output, input, m.text)
-		// The command has failed. Its exit status is not passed on, because a script could take it for mutate's status for a conflict or an
-		// outage.
-	} else if !errors.Is(err, errTooMuch) {
-		return nil, &exitcode.Error{Status: exitcode.Other, Msg: unwritten + err.Error(), Hint: m.hintFor(old)}
 	}
 	switch is := typeOf(value); {
 	case errors.Is(err, errTooMuch):
@@ -132,7 +134,7 @@ func valueOf(output []byte, input string, text bool) (value []byte, err error) {
 	case !utf8.Valid(output) || bytes.IndexByte(output, 0) >= 0:
 		return nil, errors.New("the command's output is not UTF-8 text")
 	case text:
-		if !strings.Contains(withNewline(input), "\r\n") { // a text that has such line ends keeps them
+		if inputHasCRLF := strings.Contains(withNewline(input), "\r\n"); !inputHasCRLF { // only then may the line ends be changed
 			output = program.Text(output)
 		}
 		value = render.AppendString(nil, withoutAddedLineBreak(string(output), input))
@@ -148,6 +150,7 @@ func valueOf(output []byte, input string, text bool) (value []byte, err error) {
 	return value, nil
 }
 
+// withoutAddedLineBreak removes the final line break from the output if the input had none. It keeps a \r with which the input ended.
 func withoutAddedLineBreak(output, input string) string {
 	line, hasBreak := strings.CutSuffix(output, "\n")
 	switch {

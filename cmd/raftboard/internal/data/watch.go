@@ -66,17 +66,9 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 				if hidesReads && jsonform.IsReceipt(e) {
 					return nil
 				}
-				// --count events have been shown. With --no-follow, the command reads one event more, only to say from which rev to
-				// continue.
+				// Only --no-follow gets beyond --count. It reads this one event more to say from which rev to continue.
 				if f.count > 0 && shown == f.count {
-					switch {
-					case e == nil:
-						a.console.Warn("the snapshot has more entries: a larger --count shows them")
-					case e.Rev == lastRev:
-						a.console.Warn("--count ended inside one rev; with a larger one, continue with --from %d", e.Rev)
-					default:
-						a.console.Warn("continue with --from %d", e.Rev)
-					}
+					a.sayHowToContinueWatch(e, lastRev)
 					return errEnough
 				}
 				lastRev = e.GetRev()
@@ -104,6 +96,19 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 	c.Flags().BoolVar(&f.values, "values", false, "include the value that each event is about")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// sayHowToContinueWatch tells the user how to see what --count has left out. next is the first event that was not shown, or nil for an
+// entry of the snapshot. lastRev is the rev of the last event that was shown.
+func (a *app) sayHowToContinueWatch(next *boardpb.Event, lastRev uint64) {
+	switch {
+	case next == nil:
+		a.console.Warn("the snapshot has more entries: a larger --count shows them")
+	case next.Rev == lastRev:
+		a.console.Warn("--count ended inside one rev; with a larger one, continue with --from %d", next.Rev)
+	default:
+		a.console.Warn("continue with --from %d", next.Rev)
+	}
 }
 
 // options turns the flags into those of the client.
@@ -162,9 +167,11 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	if len(patterns) <= maxNotedKeys {
 		a.noteSingleKeys(ctx, b, patterns)
 	}
-	for begun, reached := false, uint64(0); ; {
+	snapshotBegun := false
+	var reached uint64 // the rev of the latest bookmark, up to which the node has sent all events
+	for {
 		m, err := w.Next(ctx)
-		if err == io.EOF {
+		if err == io.EOF { // with --no-follow, the watch has caught up
 			a.console.Warn("continue with --from %d", reached+1)
 			return nil
 		}
@@ -178,10 +185,10 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 		case client.MessageBookmark:
 			reached = m.Rev
 		case client.MessageSnapshotBegin:
-			if begun {
+			if snapshotBegun {
 				a.console.Warn("-- the snapshot broke off and starts again --")
 			}
-			begun = true
+			snapshotBegun = true
 		case client.MessageSnapshotEnd:
 			a.console.Warn("-- snapshot of rev %d ends here --", m.Rev)
 		}

@@ -46,11 +46,11 @@ type answers struct {
 	others *stream
 	mask   Mask
 
-	line     []byte
-	overlong bool
-	number   int    // of the lines that have ended
+	line     []byte // the current line so far, cut off at longestAnswer
+	overlong bool   // the current line was cut off
+	number   int    // how many lines have ended
 	stray    string // what is wrong with the first line that names no item of the batch
-	warned   bool   // of an unknown field
+	warned   bool   // an answer already carries the warning of an unknown field
 }
 
 type answered struct {
@@ -74,7 +74,10 @@ func newAnswers(keys []string, log Log) *answers {
 func (a *answers) Write(p []byte) (int, error) {
 	for part := range bytes.Lines(p) {
 		room := longestAnswer - len(a.line)
-		a.line, a.overlong = append(a.line, part[:min(len(part), room)]...), a.overlong || len(part) > room
+		if len(part) > room {
+			a.overlong = true
+		}
+		a.line = append(a.line, part[:min(len(part), room)]...)
 		if part[len(part)-1] == '\n' {
 			a.endLine()
 		}
@@ -85,8 +88,10 @@ func (a *answers) Write(p []byte) (int, error) {
 // endLine parses the line that Write has gathered. It is also called at the end, so the last line needs no newline.
 func (a *answers) endLine() {
 	printed := a.line
-	line, overlong := bytes.TrimSpace(bytes.TrimPrefix(a.line, []byte("\ufeff"))), a.overlong
-	a.line, a.overlong = a.line[:0], false
+	overlong := a.overlong
+	line := bytes.TrimSpace(bytes.TrimPrefix(printed, []byte("\ufeff")))
+	a.line = a.line[:0]
+	a.overlong = false
 	a.number++
 	if len(line) == 0 && !overlong {
 		return
@@ -110,7 +115,7 @@ func (a *answers) endLine() {
 		answer = &Answer{Err: ErrTooLarge}
 	case overlong:
 		flaw = fmt.Sprintf("is longer than %d bytes", longestAnswer)
-	case flaw != "":
+	case flaw != "": // the flaw that was found above stands
 	case !named:
 		flaw = `has no "key" that is a string`
 	case item == nil:
@@ -123,7 +128,8 @@ func (a *answers) endLine() {
 		_, _ = a.others.Write(printed) // it cannot fail
 		a.reject(item, flaw, line)
 	case item.Answer == nil:
-		item.Answer, item.line = answer, a.number
+		item.Answer = answer
+		item.line = a.number
 		a.warnOfUnknown(answer, fields)
 	case item.line > 0 && !answer.equals(item.Answer):
 		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number),
@@ -249,8 +255,10 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 		}
 		return s
 	}
-	answer, result := &Answer{Park: given("park")}, fields["result"]
+	answer := &Answer{Park: given("park")}
+	result := fields["result"]
 	hasResult := result != nil && string(result) != "null"
+	// delay reads a field that holds a duration. It sets flaw if the field is malformed.
 	delay := func(name string, forZero time.Duration) time.Duration {
 		if text(name) == "" {
 			return 0
@@ -275,7 +283,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 		return nil, flaw
 	case answer.Park && string(fields["park"]) != "true":
 		return nil, `has a "park" that is neither true nor false`
-	case answer.Park && later > time.Millisecond:
+	case answer.Park && later > time.Millisecond: // a "retry_after" of up to 1 ms counts as not set
 		return nil, `has both "park" and "retry_after" or "pause_worker", which exclude each other`
 	// Giving the item back would drop its result, perhaps for ever, so the line counts as flawed.
 	case hasResult && reason == "" && givesBack:
@@ -311,9 +319,11 @@ func (a *Answer) equals(b *Answer) bool {
 	return sameOutcome && sameRetry
 }
 
-// collect returns the answers. If some items have none, the error says why. ended is how the command ended.
+// collect returns the answers. If some items have none, the error says why. ended is the error with which the command
+// ended, or nil.
 func (a *answers) collect(ended error) (map[string]Answer, error) {
-	all, cutShort := make(map[string]Answer, len(a.items)), false
+	all := make(map[string]Answer, len(a.items))
+	cutShort := false // the command failed after it had reported an item's counts, but no answer for it
 	for key, item := range a.items {
 		switch {
 		case item.Answer != nil:
@@ -323,7 +333,8 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 		case item.flaw != "" && ended == nil:
 			all[key] = Answer{Err: failkind.Check(flawError(item.flaw)), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
-			all[key], cutShort = Answer{Err: ended, Counts: item.counts}, true
+			all[key] = Answer{Err: ended, Counts: item.counts}
+			cutShort = true
 		}
 	}
 	const unanswered = "the command printed no answer for the item"

@@ -14,15 +14,17 @@ import (
 // changes to the branches that all work trees of the clone share.
 
 // rewind detaches HEAD at the commit that the command's work builds on, and leaves the files. It notes the messages of the
-// command's commits, and what the command has merged, or has begun to merge.
+// command's commits, and what the command has merged, or has begun to merge. merging has the commits of an unfinished merge.
 func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error {
-	t, q := a.tree, a.tree.git.inquire(ctx)
+	t := a.tree
+	q := t.git.inquire(ctx)
 	if exists(t.own("rebase-merge")) || exists(t.own("rebase-apply")) {
 		return errors.New("the command has left a rebase unfinished")
 	}
 	q.err = t.reclaim()
 	t.restoreBranches(q)
-	*d, t.Merged = draft{base: t.Start}, nil
+	*d = draft{base: t.Start}
+	t.Merged = nil
 	if moved := q.commitOf("HEAD") != t.Start; q.err == nil && (moved || len(merging) > 0) {
 		var newest string
 		newest, q.err = a.newestHead(ctx) // the command may have pulled
@@ -36,18 +38,24 @@ func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error 
 		if mayHaveMerged && q.err == nil {
 			t.Merged, q.err = a.findMerged(ctx, commits)
 		}
-		amended := q.messageOf(d.base)
-		for i, text := range q.fields(slices.Concat([]string{"log", "-z", "--reverse", "--no-merges", "--max-count=50", "--format=%B"}, commits, []string{"--not"}, t.Merged, []string{"--"})...) {
-			if i == 0 {
-				text = strings.TrimPrefix(text, amended+"\n")
-			}
-			if text = plainText(a.Mask(text)); text != "" {
-				d.messages = append(d.messages, text)
-			}
-		}
+		a.noteCommitMessages(q, d, commits)
 	}
 	q.run("update-ref", "--no-deref", "HEAD", d.base)
 	return q.err
+}
+
+// noteCommitMessages adds the messages of the command's own commits to the draft, the oldest first. It leaves out what was merged.
+func (a *attempt) noteCommitMessages(q *inquiry, d *draft, commits []string) {
+	baseMessage := q.messageOf(d.base)
+	log := []string{"log", "-z", "--reverse", "--no-merges", "--max-count=50", "--format=%B"}
+	for i, text := range q.fields(slices.Concat(log, commits, []string{"--not"}, a.tree.Merged, []string{"--"})...) {
+		if i == 0 { // if the first commit amends the base, it may repeat the base's message
+			text = strings.TrimPrefix(text, baseMessage+"\n")
+		}
+		if text = plainText(a.Mask(text)); text != "" {
+			d.messages = append(d.messages, text)
+		}
+	}
 }
 
 // newestHead returns the head of the branch on the remote, even if landing has to wait.
@@ -63,8 +71,10 @@ func (b *Branch) newestHead(ctx context.Context) (string, error) {
 // commits would land with the next command that checks one out. Without a remote, the commits could even be on the branch that the work
 // is to land on.
 func (t *tree) restoreBranches(q *inquiry) {
-	moves := q.movesOf("HEAD") // the newest first
-	lastOnBranch := 0          // the index of the newest move on the branch that the loop comes to next
+	// The moves come newest first. So the moves before a checkout in the list, back to the previous checkout in the list, happened
+	// on the branch that it checked out. lastOnBranch is the index of the newest of them.
+	moves := q.movesOf("HEAD")
+	lastOnBranch := 0
 	for i, move := range moves {
 		if !strings.HasPrefix(move.how, "checkout: ") {
 			continue
@@ -111,13 +121,17 @@ func (t *tree) beforeCheckout(q *inquiry, branch, at string) string {
 // findStranded keeps an item from being done if the command has left its changes on another branch or in the stash.
 // It brings those files back, so that they are saved.
 func (t *tree) findStranded(ctx context.Context, work []change) error {
-	inWork, q := map[string]bool{}, t.git.inquire(ctx)
+	q := t.git.inquire(ctx)
+	inWork := map[string]bool{}
 	for _, c := range work {
 		inWork[c.path] = true
 	}
 	for commit, where := range t.leftBehind(q) {
-		left := q.fields("diff", "-z", "--name-only", "--no-renames", cmp.Or(q.lookUp("merge-base", t.Start, commit), commit), commit, "--")
-		if len(left) > 0 && !slices.ContainsFunc(left, func(path string) bool { return inWork[path] }) { // otherwise the command has carried the changes over
+		forkPoint := cmp.Or(q.lookUp("merge-base", t.Start, commit), commit)
+		left := q.fields("diff", "-z", "--name-only", "--no-renames", forkPoint, commit, "--")
+		// If the work touches one of these files, the command has carried the changes over.
+		carriedOver := slices.ContainsFunc(left, func(path string) bool { return inWork[path] })
+		if len(left) > 0 && !carriedOver {
 			err := t.git.reading(strings.Join(left, "\x00")).do(ctx, "--literal-pathspecs", "restore", "--source="+commit, "--pathspec-from-file=-", "--pathspec-file-nul")
 			return errors.Join(errors.New("the command "+where+"; only what is checked out at the end lands"), err)
 		}
@@ -181,11 +195,13 @@ func (t *tree) baseOfWork(q *inquiry, newest string) string {
 		return ""
 	}
 	common := q.lookUp("merge-base", "HEAD", t.Start, newest)
-	onStart := func(commit string) bool { return q.contains(commit, t.Start) }
-	if common != "" && onStart(common) {
+	// buildsOnStart tells whether a commit is t.Start or one of its descendants.
+	buildsOnStart := func(commit string) bool { return q.contains(commit, t.Start) }
+	if common != "" && buildsOnStart(common) {
 		return common
 	}
-	moves := slices.DeleteFunc(q.movesOf("HEAD"), func(move refMove) bool { return onStart(move.to) })
+	// Only the moves that took HEAD off t.Start and its descendants matter.
+	moves := slices.DeleteFunc(q.movesOf("HEAD"), func(move refMove) bool { return buildsOnStart(move.to) })
 	// Every move but a commit may have changed the files. That includes each reset, because the reflog does not say whether it was hard.
 	broughtFiles := func(move refMove) bool {
 		return !strings.HasPrefix(move.how, "commit") || strings.HasPrefix(move.how, "commit (initial)")

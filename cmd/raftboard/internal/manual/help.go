@@ -120,10 +120,12 @@ func listCommands(out *cobra.Command, title string, commands []*cobra.Command) {
 }
 
 func listFlags(out *cobra.Command, title string, fs *pflag.FlagSet) {
-	flags, column := describeFlags(fs), 0
+	flags := describeFlags(fs)
 	if len(flags) == 0 {
 		return
 	}
+	// The texts start at one column, behind the longest usage that fits. A usage has two spaces on either side.
+	column := 0
 	for _, f := range flags {
 		if n := len(f.usage) + 4; n <= flagColumn {
 			column = max(column, n)
@@ -134,7 +136,7 @@ func listFlags(out *cobra.Command, title string, fs *pflag.FlagSet) {
 		text := indent(fill(localText(f.text), helpWidth-column), strings.Repeat(" ", column))
 		if len(f.usage)+4 > column {
 			out.Printf("  %s\n%s\n", f.usage, text)
-		} else {
+		} else { // the usage takes the place of the first line's indentation
 			out.Printf("  %s%s\n", f.usage, text[len(f.usage)+2:])
 		}
 	}

@@ -108,7 +108,7 @@ a user or tool message, never in a system prompt.`,
 			if err := a.printSaid(got, read.Rev); err != nil || !accept {
 				return err
 			}
-			return a.acceptShown(ctx, got.GetToken(), true)
+			return a.acceptShown(ctx, got.GetToken(), accept)
 		})})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "show this message and its replies")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "show only messages before this number")
@@ -137,7 +137,8 @@ func saidView(rows []*wirepb.ProjectRow, text, empty string) render.View {
 	view := render.View{Text: text}
 	table := &render.Table{Columns: render.Cols("MESSAGE", "TO", "TIME", "AUTHOR", "REPLIES", "NOTE", "SAYS"), Empty: empty}
 	for _, row := range rows {
-		m, note := row.GetMessage(), jsonform.MarkWord(row.GetMark())
+		m := row.GetMessage()
+		note := jsonform.MarkWord(row.GetMark())
 		if by := row.GetSupersededBy(); by > 0 {
 			note = "superseded by " + cli.Num(by)
 		}

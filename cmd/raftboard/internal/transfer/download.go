@@ -32,7 +32,7 @@ func DownloadFlag(flags *pflag.FlagSet, dir *string, usage string) {
 	})
 }
 
-// Version is one version of a record, whose files are saved in the folder Key.
+// Version is one version of a record. Its files are saved in the folder Key, or else in the folder Ref, such as KEY@3.
 type Version struct {
 	Key, Ref string
 	Files    []*boardpb.Attachment
@@ -104,10 +104,12 @@ func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
 func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, wanted bool) {
 	own := occupant{v.Key, f.Name, f.Sha256}
 	// why is the reason for a note if the file gets an unusual path. failure is the reason for the error if it gets no path.
-	why, failure := "another file has its place", "other names differ from it only in letter case"
+	why := "another file has its place"
+	failure := "other names differ from it only in letter case"
 	name := diskname.Allowed(f.Name)
 	if name != f.Name {
-		why, failure = "Windows forbids its name", "Windows forbids its name, and other files have the name with underscores"
+		why = "Windows forbids its name"
+		failure = "Windows forbids its name, and other files have the name with underscores"
 	}
 	for _, below := range []string{v.Key, diskname.Allowed(v.Ref)} {
 		place := below + "/" + name
@@ -119,7 +121,8 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, want
 			continue
 		}
 		if err := d.names.Add(place); err != nil {
-			why, failure = err.Error(), err.Error()+"; download this key alone or on Linux, or save the file from the dashboard"
+			why = err.Error()
+			failure = err.Error() + "; download this key alone or on Linux, or save the file from the dashboard"
 			if unfit, is := errors.AsType[*diskname.Error](err); is && unfit.InTheWay() {
 				failure = fmt.Sprintf("%v; rename %s, or name another directory", err, filepath.Join(d.dir, unfit.Other))
 			}

@@ -33,7 +33,9 @@ func endsWord(rest string) bool { return rest == "" || rest[0] == ' ' || rest[0]
 // usualWord reads the first word as Go does for os.Args.
 func usualWord(line string) word {
 	var value []byte
-	quoted, backslashes, i := false, 0, 0
+	quoted := false
+	backslashes := 0 // how many stand right before line[i]; before a quote, each pair of them becomes one
+	i := 0
 	for ; i < len(line) && (quoted || !endsWord(line[i:])); i++ {
 		switch {
 		case line[i] == '\\':
@@ -42,11 +44,11 @@ func usualWord(line string) word {
 			continue
 		case line[i] != '"':
 			value = append(value, line[i])
-		case backslashes%2 == 1:
+		case backslashes%2 == 1: // the last backslash escapes the quote
 			value = append(value[:len(value)-backslashes/2-1], '"')
-		default:
+		default: // the quote opens or closes a quoted part
 			value = value[:len(value)-backslashes/2]
-			if quoted && strings.HasPrefix(line[i:], `""`) {
+			if quoted && strings.HasPrefix(line[i:], `""`) { // a doubled quote also adds a literal one
 				value = append(value, '"')
 				i++
 			}
@@ -66,8 +68,11 @@ func (s shell) jsonWord(line string) word {
 	if start == nil {
 		return word{}
 	}
-	quote, flag, from := start[1]+start[3], start[2], len(start[0])-1
-	if quote == "'" && s != cmd { // PowerShell has removed its own, so these belong to the text
+	quote := start[1] + start[3] // it may stand before the flag or after it
+	flag := start[2]
+	from := len(start[0]) - 1 // the offset of the opening bracket
+	// Unlike cmd, PowerShell removes the single quotes around an argument. Any that are left belong to the text.
+	if quote == "'" && s != cmd {
 		return word{}
 	}
 	var document json.RawMessage

@@ -36,13 +36,12 @@ func (a *app) commandLineOf(c *cobra.Command, pattern string, argv []string) com
 		command: itemarg.Command{Argv: argv, Placeholder: c.Flag(replaceFlag).Value.String()}}
 	c.Flags().Visit(func(f *pflag.Flag) {
 		isGlobal := c.Root().PersistentFlags().Lookup(f.Name) == f
-		// The first two cases leave a flag out: one that came from the environment, -I (which String adds), and most global
-		// flags. Console.Hint adds the global flags of the connection itself. The other cases spell the flag. Its
-		// NoOptDefVal is empty if it always takes a value.
 		switch value := f.Value.String(); {
+		// Leave out a flag that came from the environment, and -I, which commandLine.String adds.
 		case !a.g.Typed(f.Name), f.Name == replaceFlag:
+		// Leave out most global flags. Console.Hint adds those of the connection.
 		case isGlobal && !slices.Contains([]string{"output", "quiet", "verbose", "timeout"}, f.Name):
-		case f.NoOptDefVal == "":
+		case f.NoOptDefVal == "": // the flag always takes a value
 			l.flags[f.Name] = itemarg.Line("--"+f.Name, value)
 		case value == f.NoOptDefVal:
 			l.flags[f.Name] = "--" + f.Name
@@ -138,17 +137,22 @@ func (l commandLine) check() (path string, err error) {
 // warnOfDoubts warns of each part of the call that is allowed but probably a mistake, and then prints one line that
 // corrects them all.
 func (l commandLine) warnOfDoubts() {
-	console, advice := l.a.console, ""
+	console := l.a.console
+	advice := "" // for the last mistake found; l, which is a copy, gathers the corrections of all
 	if l.has("timeout") && !l.has("time-limit") {
 		console.Warn("warning: --timeout limits each call to the board, and does not stop the command")
-		l, advice = l.without("timeout"), "to limit the command"
+		advice = "to limit the command"
+		l = l.without("timeout")
 		l.flags["time-limit"] = "--time-limit " + l.a.g.Timeout.String()
 	}
 	argv := l.command.Argv
+	// A command with the word "work" may start a worker of its own, which does take the flag.
 	if at := slices.Index(argv, "--until-empty"); at > 0 && l.pattern != "" && !slices.Contains(argv, "work") {
 		console.Warn("warning: --until-empty comes after --, so it goes to the command and not to the worker")
-		l, advice = l.without("until-empty"), "put it before --"
-		l.flags["until-empty"], l.command.Argv = argv[at], slices.Concat(argv[:at], argv[at+1:])
+		advice = "put it before --"
+		l = l.without("until-empty")
+		l.flags["until-empty"] = argv[at]
+		l.command.Argv = slices.Concat(argv[:at], argv[at+1:])
 	}
 	m := l.command.Doubt()
 	if m == nil && !l.has("batch") {
