@@ -147,7 +147,7 @@ func parseSettings(args []string, flags *pflag.FlagSet) (change settingsChange, 
 		default:
 			d, err := time.ParseDuration(value)
 			if name != "grace" || err != nil {
-				return change, exitcode.Usagef("grace=10s", "%q is not grace=DURATION or memory_budget=SIZE or disk_budget=SIZE", arg)
+				return change, exitcode.Usagef("grace=10s", "%q is not grace=DURATION, memory_budget=SIZE, disk_budget=SIZE or attachment_grace=DURATION", arg)
 			}
 			change.grace = &d
 		}
