@@ -18,7 +18,7 @@ type bulkLink struct {
 	node   wirepb.AttachmentsClient
 	meter  transfer.Meter
 	window transfer.Window
-	open   context.Context
+	open   context.Context // the connection is closed when this context ends
 	close  context.CancelFunc
 }
 
@@ -30,7 +30,8 @@ func (e *endpoint) bulk() (*bulkLink, error) {
 		return e.files, nil
 	}
 	link := &bulkLink{}
-	conn, err := e.dial(&link.meter, func(error, bool) {}, grpc.WithIdleTimeout(time.Minute),
+	ignoreFailure := func(error, bool) {}
+	conn, err := e.dial(&link.meter, ignoreFailure, grpc.WithIdleTimeout(time.Minute),
 		grpc.WithReadBufferSize(256<<10), grpc.WithWriteBufferSize(256<<10),
 		grpc.WithDefaultCallOptions(grpc.MaxRetryRPCBufferSize(0))) // endpoint.attempt says why
 	if err != nil {
@@ -38,7 +39,11 @@ func (e *endpoint) bulk() (*bulkLink, error) {
 	}
 	link.node = wirepb.NewAttachmentsClient(conn)
 	link.open, link.close = context.WithCancel(e.c.ctx)
-	if !e.c.start(func() { <-link.open.Done(); _ = conn.Close() }) {
+	closeAtEnd := func() {
+		<-link.open.Done()
+		_ = conn.Close()
+	}
+	if started := e.c.start(closeAtEnd); !started { // the client is closed
 		_ = conn.Close()
 		return nil, ErrClosed
 	}
@@ -79,7 +84,8 @@ func (g *leg) watch(ctx context.Context) {
 	for g.ep.c.rest(ctx, tick) == nil {
 		g.mu.Lock()
 		if !g.busy {
-			g.quiet, g.stalled = min(g.quiet+tick, g.meter.Quiet()), g.stalled+tick
+			g.quiet = min(g.quiet+tick, g.meter.Quiet()) // any byte that the meter sees ends the silence
+			g.stalled += tick
 		}
 		if g.quiet >= transferSilence {
 			g.end(errTransferSilent)
@@ -95,7 +101,8 @@ func (g *leg) watch(ctx context.Context) {
 func (g *leg) setBusy(busy, moved bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.busy, g.quiet = busy, 0
+	g.busy = busy
+	g.quiet = 0
 	if moved {
 		g.stalled = 0
 	}

@@ -61,12 +61,14 @@ func (b *Board) WaitForQueueFunc(ctx context.Context, pattern string, waiting fu
 	var last *wirepb.QueueAnswer
 	for pause := firstQueuePoll; ; pause = min(2*pause, lastQueuePoll) {
 		began := time.Now()
+		// PostedBefore comes from the last answer, so that feeders which are posted during the wait do not prolong it.
 		queue, _, err := b.QueueWithFeeders(ctx, pattern, last.GetFeeders().GetPostedBefore(), ReadOptions{})
 		switch {
 		case err == nil && !MoreToCome(queue):
 			return queue, nil
 		case err == nil:
-			last, pause = queue, max(pause, min(4*time.Since(began), slowestQueuePoll))
+			last = queue
+			pause = max(pause, min(4*time.Since(began), slowestQueuePoll))
 			waiting(queue)
 		case !survivable(err):
 			return last, cmp.Or(ctx.Err(), err)

@@ -22,8 +22,8 @@ type Selection struct {
 	// Pattern selects the matching items. Those that cannot be changed are left out, and Steered counts them. If Pattern is a single
 	// key that cannot be changed, the call is refused instead.
 	Pattern string
-	// Keys can be given instead of a pattern. Below feature level 4, workers can claim items between one 1,024 keys and the next. On
-	// such a cluster, put the items that wait for others first for Cancel, and last for Retry.
+	// Keys can be given instead of a pattern. They are sent in parts of 1,024, and below feature level 4, workers can claim
+	// items between two parts. On such a cluster, put the items that wait for others first for Cancel, and last for Retry.
 	Keys []string
 	// Statuses replaces the statuses that the operation takes by default.
 	Statuses []boardpb.ItemStatus
@@ -48,7 +48,7 @@ type Steered struct {
 	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
 
 	Children uint64 // children, and children of those, that Cancel withdrew too
-	// ChildrenLeft counts the unfinished items that are children of the selection's cancelled items, or that those waited for.
+	// ChildrenLeft counts the unfinished items that the selection's cancelled items have posted as children, or have waited for.
 	ChildrenLeft uint64
 	// ChildrenUnknown says that ChildrenLeft was not counted: the board did not answer, or this was a dry run with
 	// CancelOptions.Children.
@@ -162,8 +162,10 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
 		// The dry run uses the first idempotency keys of the series that follows from the caller's key, and the edit continues the
 		// series. So a repeat of the call gets the dry run's answers again, even if the item is held by then.
-		trial, key := items, stringFrom(ctx, identityKey)
-		trial.DryRun, trial.Progress = true, func(Steered) { key = subkey.Next(key) }
+		key := stringFrom(ctx, identityKey)
+		trial := items
+		trial.DryRun = true
+		trial.Progress = func(Steered) { key = subkey.Next(key) } // each command of the dry run has used up one key
 		if _, err := b.steer(ctx, trial, command); err != nil {
 			return Steered{}, err
 		}
@@ -201,7 +203,9 @@ func (b *Board) checkLaterKeys(ctx context.Context, keys []string, command func(
 // steer sends the commands of one Cancel, Retry or Edit. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	ctx = partway.Track(ctx)
-	from, upToRev, rest := "", items.UpToRev, withoutRepeats(items.Keys)
+	rest := withoutRepeats(items.Keys) // the keys whose part is not done yet
+	from := ""                         // the key at which the next command continues
+	upToRev := items.UpToRev
 	if len(rest) > maxSelectedKeys && !items.DryRun {
 		if err := b.checkLaterKeys(ctx, rest[maxSelectedKeys:], command); err != nil {
 			return total, err
@@ -215,7 +219,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 			selection.NextKey = firstKeys(rest[len(part):])[0]
 		}
 		res, err := requireOK(b.Do(ctx, command(selection)))
-		if selection.NextKey != "" && featureNextKey.missingIn(err) {
+		if selection.NextKey != "" && featureNextKey.missingIn(err) { // the cluster is too old for NextKey, so send the command without it
 			selection = proto.CloneOf(selection)
 			selection.NextKey = ""
 			res, err = requireOK(b.Do(ctx, command(selection)))
@@ -239,7 +243,9 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		}
 		// The answer's Key says where the next command continues, and is empty once this part of the keys is done. Its Version is
 		// the revision that bounds the next command.
-		ctx, from, upToRev = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
+		from = res.GetKey()
+		upToRev = res.GetVersion()
+		ctx = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey)))
 		if from == "" {
 			rest = rest[len(part):]
 			if len(rest) == 0 {

@@ -113,15 +113,15 @@ func (p *process) fail(how fault, takesPart func(context.Context) error) (back f
 	}, err
 }
 
-// await repeats try until it succeeds. If startWithin passes first, it returns an error that begins with the text otherwise.
-func await(ctx context.Context, otherwise string, try func(context.Context) error) error {
+// await repeats try until it succeeds. If startWithin passes first, it returns an error that begins with complaint.
+func await(ctx context.Context, complaint string, try func(context.Context) error) error {
 	for deadline := time.Now().Add(startWithin); ; {
 		err := try(ctx)
 		if err == nil {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s within %v (--keep keeps the logs): %w", otherwise, startWithin, err)
+			return fmt.Errorf("%s within %v (--keep keeps the logs): %w", complaint, startWithin, err)
 		}
 		if err := concurrent.Sleep(ctx, lookEvery); err != nil {
 			return err

@@ -33,13 +33,15 @@ func PathLocks(b *state.Board, f LockFilter) (locks, waiting []*boardpb.PathLock
 		f.Paths = []string{"."}
 	}
 	around := newLockRegion(state.LockKeys(f.Paths))
-	page, last := newPage(f.Limit, listDefault, listMax), ""
+	page := newPage(f.Limit, listDefault, listMax)
+	last := ""
 	for _, key := range f.keysAround(b, around) {
 		if !page.fits(2 * len(key)) {
 			next = last
 			break
 		}
-		locks, last = append(locks, describeLock(b, b.Lease(key))), key
+		locks = append(locks, describeLock(b, b.Lease(key)))
+		last = key
 	}
 	if f.After == "" {
 		waiting = f.waiting(b, around)
@@ -63,7 +65,7 @@ func (f LockFilter) keysAround(b *state.Board, around lockRegion) []string {
 		}
 	}
 	for key := range around.named { // add the locks below the named paths
-		if around.isBelowAnother(key) {
+		if around.isBelowAnother(key) { // the walk below that other path covers this one
 			continue
 		}
 		before := len(found)

@@ -14,7 +14,8 @@ var unlockPathsOp = newOp(operation[*boardpb.UnlockPaths]{level: state.Level3, r
 	recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		recallTally(x, k, r)
 		if k.Outcome == boardpb.Outcome_OUTCOME_OK {
-			r.Next, r.Limit = k.Number, 0
+			r.Next = k.Number // 1 if more locks remained
+			r.Limit = 0
 			r.Locks, _ = locksOfOthers(x, x.Command().GetUnlockPaths())
 		}
 	}})
@@ -25,11 +26,12 @@ func unlockPaths(x *state.Txn, o *boardpb.UnlockPaths) *boardpb.Result {
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
 	keys := locksToEnd(x, o)
-	if planted.Bug("M57") {
+	if planted.Bug("M57") { // a bug for the fault tests to find: an unlock without force also ends the locks of others
 		keys = locksToEnd(x, &boardpb.UnlockPaths{Paths: o.Paths, Generation: o.Generation, Force: true})
 	}
 	if len(keys) > state.MaxLeases {
-		keys, r.Next = keys[:state.MaxLeases], 1 // Next tells the caller that more locks remain
+		keys = keys[:state.MaxLeases]
+		r.Next = 1 // this tells the caller that more locks remain
 	}
 	for _, key := range keys {
 		l, cause := x.Lease(key), boardpb.EndedBy_ENDED_BY_RELEASED
@@ -56,25 +58,30 @@ func mayUnlock(x *state.Txn, l *boardpb.Lease) bool {
 // locksToEnd lists the keys of the locks that a command ends. It stops at state.MaxLeases + 1, so the caller can tell that
 // there are too many for one command.
 func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
-	named, seen := distinctLockKeys(o.Paths), map[string]bool{}
+	named := distinctLockKeys(o.Paths)
+	seen := map[string]bool{}
+	// add lists a lock if the command ends it, and tells whether the search goes on.
 	add := func(l *boardpb.Lease) bool {
 		isNewerGrant := o.Generation != 0 && l.Generation > o.Generation
 		mayEnd := o.Force || mayUnlock(x, l)
 		if mayEnd && !isNewerGrant && !seen[l.Key] {
-			seen[l.Key], keys = true, append(keys, l.Key)
+			seen[l.Key] = true
+			keys = append(keys, l.Key)
 		}
 		return len(keys) <= state.MaxLeases
 	}
 	// To unlock the root is to end all of the caller's locks. Look those up directly, instead of walking through
 	// everybody's.
 	if !o.Force && o.Generation == 0 && slices.Contains(named, state.RootLock) {
-		x.LocksOf(add, slices.DeleteFunc([]string{Caller(x), x.Command().Loop}, func(s string) bool { return s == "" })...)
+		nameAndLoop := slices.DeleteFunc([]string{Caller(x), x.Command().Loop}, func(s string) bool { return s == "" })
+		x.LocksOf(add, nameAndLoop...)
 		return keys
 	}
 	for _, key := range named {
 		if l := x.Lease(key); l != nil && !add(l) {
 			break
 		}
+		// An unlock that names a generation ends only the named paths. Any other also ends the locks below them.
 		if o.Generation == 0 && !x.LocksBelow(key, add) {
 			break
 		}
@@ -130,6 +137,7 @@ func endLocksFor(x *state.Txn, item *boardpb.Lease, lost bool) {
 	}
 	for _, w := range x.WaitsOf(item.Loop) {
 		if ref := w.Lock.GetForClaim(); ref.GetKey() == item.Key {
+			// Act as the waiting request. The item's lease has ended, so fence gives a refusal, which becomes the request's answer.
 			x.As(command(x, w), func() {
 				_, refused := fence(x, ref.Key, ref.Generation)
 				conclude(x, w, refused)

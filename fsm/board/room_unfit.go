@@ -28,7 +28,7 @@ func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
 			Author: state.Principal(x.Command().Actor), Attachments: withoutTickets(o.Attachments)}
 		// The refusal may also be about an item that a trigger would post. Only a refusal of the result itself counts here.
 		if note.Key == result.Key {
-			note.Key, note.Generation = o.Key, o.Generation
+			note.Key, note.Generation = o.Key, o.Generation // from here on, the note names the item, and not the key of its result
 			note.Reason, note.UnfitBytes = unfitResult, state.EntryBytes(result)
 		}
 	case *boardpb.Command_StoreSteps:
@@ -40,7 +40,10 @@ func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
 // checkRoomForWorker refuses a worker that would run a job whose work still does not fit. A board that is not full refuses no
 // worker. On such a board the job's output was simply too large, and somebody may have fixed the job since.
 func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
-	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) || x.HasRoom(0) {
+	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) {
+		return nil
+	}
+	if isFull := !x.HasRoom(0); !isFull {
 		return nil
 	}
 	// A running worker must be able to open further loops (sessions), for example to announce that it is shutting down.
@@ -69,7 +72,8 @@ func wouldRunAgain(x *state.Txn, worker *boardpb.Process, note *boardpb.Event) b
 	return isInScope && matches(worker.Pattern, item.Key) && leaseinfo.IsWorkFor(item, Caller(x))
 }
 
-// fitsNow tells whether the work of a note would fit now. It drops old history if that makes room, as the write itself would.
+// fitsNow tells whether the work of a note would fit now. As the write itself would, it counts the reserve (the room
+// beyond the limit for finishing work), and drops old history if that makes room.
 func fitsNow(x *state.Txn, note *boardpb.Event) bool {
 	fitsReserve := inReserve
 	if note.Reason == unfitStep {

@@ -20,7 +20,8 @@ const originSample = 16
 // deep item adds no depth. An agent may also write after it has finished its item. So an item that the caller has finished and
 // the command cites is taken instead, if it is deeper.
 func OriginOfWork(x *state.Txn) (origin state.Origin) {
-	c, named := x.Command(), false
+	c := x.Command()
+	named := false // the command names an item
 	consider := func(key string) {
 		if x.Lease(key).GetPosted() {
 			if o := x.OriginOf(key); o.Depth >= origin.Depth {
@@ -58,11 +59,12 @@ func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
 	if l.Pending() || len(l.Previous) == 0 || l.Previous[0].Owner != Caller(x) {
 		return false
 	}
-	own, loop := x.Command().GetLoop(), x.Loop(l.Previous[0].Loop)
-	if loop == nil || loop.State == ended {
+	commandLoopID := x.Command().GetLoop()
+	attemptLoop := x.Loop(l.Previous[0].Loop)
+	if attemptLoop == nil || attemptLoop.State == ended {
 		return false
 	}
-	return own == loop.Id || own == "" && loop.Process.GetWorkerId() == ""
+	return commandLoopID == attemptLoop.Id || commandLoopID == "" && attemptLoop.Process.GetWorkerId() == ""
 }
 
 // inheritDepth is called when the item l is retried. It gives l, which must be a copy, the depth of the item whose job retries
@@ -106,8 +108,8 @@ func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 	return x.MayCiteRemoved(*ref, origin.Item)
 }
 
-// deletedCause returns the ref of the version that triggered an item, and of which the item's input is a copy, if that version
-// has since been deleted. Otherwise it returns "".
+// deletedCause returns the ref of the version that triggered an item, if that version has since been deleted. Otherwise it
+// returns "". The item's input is a copy of that version.
 func deletedCause(x *state.Txn, origin state.Origin) string {
 	if origin.Cause == "" || !x.AtLevel(state.Level5) {
 		return ""
@@ -121,7 +123,8 @@ func deletedCause(x *state.Txn, origin state.Origin) string {
 // PostTriggered posts a trigger's item. The key must be unused, and the caller must have made room for the input. If parkReason
 // is not empty, the item is parked at once.
 func PostTriggered(x *state.Txn, input *boardpb.Entry, parkReason string) {
-	x.PutEntry(input, false)
+	const keepAll = false
+	x.PutEntry(input, keepAll)
 	followPost(x, input.Key, nil, nil)
 	x.Counters().Sets++
 	ev := x.NewEvent()
@@ -131,7 +134,9 @@ func PostTriggered(x *state.Txn, input *boardpb.Entry, parkReason string) {
 		return
 	}
 	l := x.CloneLease(x.Lease(input.Key))
-	l.State, l.Reason, l.EndedTMs, l.EndedWallMs = parked, parkReason, x.T(), x.Wall()
+	l.State = parked
+	l.Reason = parkReason
+	l.EndedTMs, l.EndedWallMs = x.T(), x.Wall()
 	x.PutLease(l)
 	x.Counters().Parks++
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: leaseSurface, Key: l.Key, Generation: l.Generation, Reason: parkReason, To: orchestratorRole})

@@ -48,6 +48,7 @@ func (b *board) lockWaitsAround(key string, each func(wanted string, number uint
 			return
 		}
 	}
+	// The keys below may include key itself, which the loop above has already visited.
 	eachPair(&b.wanted.locks.pairs, belowLock(key), func(wanted, number string) bool { return wanted == key || visit(wanted, number) })
 }
 

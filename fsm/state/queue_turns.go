@@ -30,13 +30,13 @@ func (f *forking) turns() {
 // turnGroup is a group with ready or running items. A Txn changes it at once instead of staging the change, so that a claim in
 // the same command as a completion sees what the completion did. discardTurns undoes the change if the Txn does not commit.
 type turnGroup struct {
-	id string // of its record
+	id string // the id of its stored record: the rule's pattern, a space and the group's name
 	standing
-	committed standing
-	touched   bool // it is in Txn.turns
+	committed standing // its standing before the running Txn changed it
+	touched   bool     // it is in Txn.turns
 	rule      *ruleIndex
 	lanes     []lane                      // its ready items, by section of the queue
-	room      [1]lane                     // backs lanes while it has one element, which saves a claim a pointer
+	room      [1]lane                     // the array behind lanes while that has one element, so that a claim follows one pointer less
 	record    *summed[*boardpb.GroupTurn] // its stored record if known, so that a grant need not look it up
 }
 
@@ -58,14 +58,15 @@ func (r *ruleIndex) fair() bool { return r.groups != nil }
 
 func (g *turnGroup) name() string { return g.id[len(g.rule.pattern.text)+1:] }
 
-// groupOf returns the group of a key under a fair rule, which it makes if need be.
+// groupOf returns the group of a key under a fair rule, which it makes if need be. r.recent caches the last answer.
 func (r *ruleIndex) groupOf(key string) *turnGroup {
 	name, _, _ := strings.Cut(key[r.groupAt:], "/")
 	if r.recent == nil || r.recent.name() != name {
 		r.recent = r.groups[name]
 		if r.recent == nil {
 			r.recent = &turnGroup{id: r.pattern.text + " " + name, rule: r}
-			r.groups[r.recent.name()], r.recent.lanes = r.recent, r.recent.room[:0]
+			r.recent.lanes = r.recent.room[:0]
+			r.groups[r.recent.name()] = r.recent
 		}
 	}
 	return r.recent
@@ -86,12 +87,14 @@ func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 		}
 		g := r.groupOf(l.Key)
 		if !g.touched {
-			g.touched, g.committed, x.turns = true, g.standing, append(x.turns, g)
+			g.touched = true
+			g.committed = g.standing
+			x.turns = append(x.turns, g)
 		}
 		next := g.standing
 		next.count(old, -1)
-		// The group begins to wait anew when it gets a grant, or its first ready item.
 		next.count(l, +1)
+		// The group begins to wait anew when it gets a grant, or its first ready item.
 		if isHeld(l) || g.ready == 0 && next.ready > 0 {
 			next.since = x.takeQueuePos()
 		}
@@ -145,7 +148,8 @@ func (x *Txn) discardTurns() {
 // waiting since the queue position of its oldest ready item.
 func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
 	b.fairRules++
-	r.groups, r.groupAt = map[string]*turnGroup{}, strings.LastIndexByte(r.pattern.Prefix(), '/')+1
+	r.groups = map[string]*turnGroup{}
+	r.groupAt = strings.LastIndexByte(r.pattern.Prefix(), '/') + 1 // where the group's name begins in a key
 	b.eachMatching(r.pattern, func(l *boardpb.Lease) {
 		if l.QueuePos == 0 && !isHeld(l) {
 			return
@@ -179,11 +183,14 @@ func (x *Txn) switchTurns(at uint64, r *ruleIndex) {
 		}
 		return
 	}
-	r.groups, r.recent, x.b.fairRules = nil, nil, x.b.fairRules-1
-	prefix, records := r.pattern.text+" ", turnTable.on(x.b).index.Copy()
+	r.groups = nil
+	r.recent = nil
+	x.b.fairRules--
+	prefix := r.pattern.text + " "
+	records := turnTable.on(x.b).index.Copy() // a copy, because the walk changes the table
 	records.Ascend(prefix, func(id string, _ *Record[*boardpb.GroupTurn]) (within bool) {
 		if within = strings.HasPrefix(id, prefix); within {
-			x.storeTurn(at, &turnGroup{id: id})
+			x.storeTurn(at, &turnGroup{id: id}) // this group has no ready item, so storeTurn drops the record
 		}
 		return within
 	})

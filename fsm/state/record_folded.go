@@ -24,7 +24,7 @@ func (p *packed) isFolded() bool { return p != nil && p.Version&foldedFlag != 0 
 // beforeDone is what the earlier states say beyond the done one.
 type beforeDone struct {
 	readyRev, heldRev    uint64
-	heartbeat, expiresBy int64 // how far the completion renewed the lease
+	heartbeat, expiresBy int64 // by how many ms the completion moved HeartbeatTMs and ExpiresTMs
 	maxAttempts          uint32
 	timeLimitMs          int64
 }
@@ -85,13 +85,26 @@ func hasNoDetails(p *boardpb.Previous) bool {
 
 // undoCompletion turns a done state into the held one, and undoClaim turns that into the ready one.
 func (was beforeDone) undoCompletion(l *boardpb.Lease) {
-	l.State, l.Rev, l.MaxAttempts, l.TimeLimitMs = boardpb.LeaseState_LEASE_STATE_HELD, was.heldRev, was.maxAttempts, was.timeLimitMs
-	l.HeartbeatTMs, l.ExpiresTMs = l.HeartbeatTMs-was.heartbeat, l.ExpiresTMs-was.expiresBy
-	l.EndedBy, l.EndedTMs, l.EndedWallMs, l.ResultRef, l.Previous = boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, 0, "", nil
+	l.State = boardpb.LeaseState_LEASE_STATE_HELD
+	l.Rev = was.heldRev
+	l.MaxAttempts = was.maxAttempts
+	l.TimeLimitMs = was.timeLimitMs
+	l.HeartbeatTMs -= was.heartbeat
+	l.ExpiresTMs -= was.expiresBy
+	// Clear what the completion has set.
+	l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED
+	l.EndedTMs, l.EndedWallMs = 0, 0
+	l.ResultRef = ""
+	l.Previous = nil
 }
 
 func (was beforeDone) undoClaim(l *boardpb.Lease) {
-	l.State, l.Rev, l.First, l.Generation, l.QueuePos = boardpb.LeaseState_LEASE_STATE_FREE, was.readyRev, true, l.Generation-1, l.PostedPos
+	l.State = boardpb.LeaseState_LEASE_STATE_FREE
+	l.Rev = was.readyRev
+	l.First = true
+	l.Generation--
+	l.QueuePos = l.PostedPos
+	// Clear what the grant and its attempt have set.
 	l.Owner, l.Loop, l.GrantSeq, l.LetGo, l.Attempts, l.MaxAttempts, l.TimeLimitMs = "", "", 0, false, 0, 0, 0
 	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs, l.DurationMs = 0, 0, 0, 0, 0
 	l.RepeatedStep, l.StoredAfterRepeat = "", false
@@ -106,7 +119,14 @@ func mayFold(l *boardpb.Lease) bool {
 // fold makes one record of the three states of an item, or returns nil if they cannot be folded. past holds the ready and the
 // held state, and held is past[1] decoded. done must have passed mayFold, and sum is the digest of all three.
 func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *packed {
-	was := beforeDone{past[0].Rev, held.Rev, done.HeartbeatTMs - held.HeartbeatTMs, done.ExpiresTMs - held.ExpiresTMs, held.MaxAttempts, held.TimeLimitMs}
+	was := beforeDone{
+		readyRev:    past[0].Rev,
+		heldRev:     held.Rev,
+		heartbeat:   done.HeartbeatTMs - held.HeartbeatTMs,
+		expiresBy:   done.ExpiresTMs - held.ExpiresTMs,
+		maxAttempts: held.MaxAttempts,
+		timeLimitMs: held.TimeLimitMs,
+	}
 	var l boardpb.Lease
 	// gives tells whether l, as it is now, encodes to exactly the bytes of p.
 	gives := func(p *packed) bool {
@@ -122,6 +142,7 @@ func (e *encoder) fold(past []*packed, held, done *boardpb.Lease, sum Sum) *pack
 	if !gives(past[0]) {
 		return nil
 	}
+	// Both earlier states can be made again. Now write the done state, without the two things that readDone restores.
 	copyLease(&l, done)
 	if suffix, own := strings.CutPrefix(l.ResultRef, l.Key); own && strings.HasPrefix(suffix, "@") {
 		l.Key, l.ResultRef = l.ResultRef, ""

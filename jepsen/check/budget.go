@@ -25,7 +25,8 @@ type budget struct {
 // countAttachedReport adds the costs that were sent along with another command, such as a completion.
 // The board adds them before it runs the command, even if it then refuses the command.
 func (q *queueModel) countAttachedReport(r *history.Applied) {
-	if whole := cmp.Or(r.Batch, r); whole.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+	whole := cmp.Or(r.Batch, r) // if the command is part of a batch, the batch carries the report
+	if whole.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
 		q.count(r, whole.Command.GetWithReport())
 	}
 }
@@ -39,11 +40,12 @@ func (q *queueModel) count(r *history.Applied, report *boardpb.Report) {
 			if b == nil || len(a.Counts) == 0 || !matchesAny(a.Key, rule.pattern) {
 				continue
 			}
-			if r.Command.GetReport() != nil && len(r.Result.Results) > 0 {
+			if r.Command.GetReport() != nil && len(r.Result.Results) > 0 { // the answer to a report lists only refusals
 				q.report(r, violation("Q18", "the count of generation %d of %s was refused", a.Generation, a.Key))
 			}
 			if rise := a.Counts[0].Value - b.totals[attempt]; rise > 0 {
-				b.sum, b.totals[attempt] = b.sum+rise, a.Counts[0].Value
+				b.sum += rise
+				b.totals[attempt] = a.Counts[0].Value
 			}
 			b.sums[r.Command.CallId] = cmp.Or(b.sums[r.Command.CallId], b.sum)
 		}
@@ -76,7 +78,9 @@ func paymentsIn(ops []history.Op) (bill []payment) {
 // bounds returns the lowest and the highest sum that a read may show. The sum must include all that was confirmed
 // before the read began, and nothing that was paid after the read ended.
 func (b *budget) bounds(bill []payment, read *history.Op) (least, most float64) {
-	confirmed, paid, applied := map[leaseName]float64{}, map[leaseName]float64{}, 0.0
+	paid := map[leaseName]float64{}      // each attempt's highest total that was sent before the read ended
+	confirmed := map[leaseName]float64{} // each attempt's highest total that was confirmed before the read began
+	applied := 0.0                       // the highest sum that the model had reached at one of those confirmed reports
 	for _, p := range bill {
 		if p.op.Began <= read.Ended {
 			paid[p.attempt] = max(paid[p.attempt], p.total)
@@ -87,7 +91,8 @@ func (b *budget) bounds(bill []payment, read *history.Op) (least, most float64) 
 		}
 	}
 	for attempt, total := range paid {
-		least, most = least+confirmed[attempt], most+total
+		least += confirmed[attempt]
+		most += total
 	}
 	// The log shows what became of the calls that got no answer, so it narrows both bounds.
 	return max(least, applied), min(most, b.sum)
@@ -121,7 +126,9 @@ type overtaking struct{ granted, waiting string }
 func (q *queueModel) checkTurn(r *history.Applied, rule *queueRule, granted *queuedItem) {
 	prefix, _, _ := strings.Cut(rule.pattern, "*")
 	groupOf := func(key string) string { return strings.Split(key, "/")[strings.Count(prefix, "/")] }
-	own, running, waiting := groupOf(granted.key), map[string]int{}, map[string]bool{}
+	own := groupOf(granted.key)
+	running := map[string]int{}  // how many items of each group are held
+	waiting := map[string]bool{} // the other groups with an item that this claim could have got
 	for _, it := range q.items {
 		switch {
 		case !matchesAny(it.key, rule.pattern):

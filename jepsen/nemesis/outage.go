@@ -13,8 +13,8 @@ const outageLasts = 30 * time.Second
 // needs a long-distance link meanwhile.
 func outage(ctx context.Context, h *Hand, _ time.Duration) error {
 	nodes := h.live()[:1]
-	// Reserve the node against other faults. false gives up if a majority would then be hurt.
-	free, ok := h.take(nodes, false)
+	const mayHurtMajority = false
+	free, ok := h.take(nodes, mayHurtMajority) // reserve the node against other faults
 	if !ok {
 		return nil
 	}
@@ -23,9 +23,11 @@ func outage(ctx context.Context, h *Hand, _ time.Duration) error {
 	f := h.begin("kill", "N7", nodes)
 	err := each(nodes, h.kill)
 	rest(ctx, outageLasts)
-	witness := ""
+	witness := "" // the evidence that the fault took effect; without it, the run is invalid
 	if h.silent(ctx, nodes) == len(nodes) {
 		witness = join("it did not answer after "+outageLasts.String(), moved())
 	}
-	return h.end(f, witness, errors.Join(err, each(nodes, h.start), h.ready(ctx, down*h.Timeout, nodes...)))
+	startErr := each(nodes, h.start)
+	readyErr := h.ready(ctx, down*h.Timeout, nodes...) // a restart may take "down" election timeouts
+	return h.end(f, witness, errors.Join(err, startErr, readyErr))
 }

@@ -45,7 +45,8 @@ export function batches(list: Iterable<Item>): Answer[] {
     const value = new Encoded(encode(item.value, item.key));
     hash.update(`${item.key} ${value.text} ${item.attachments?.map((file) => file.sha256) ?? ""}\n`);
     const text = encode({ ...row, value }, item.key);
-    const [bytes, needs] = [Buffer.byteLength(text), prerequisites(item).length];
+    const bytes = Buffer.byteLength(text);
+    const needs = prerequisites(item).length;
     total += bytes;
     let part = parts.at(-1);
     if (!part || !hasRoom(part, bytes, needs)) {
@@ -71,12 +72,15 @@ function ordered(items: Iterable<Item>): Item[] {
   // This is a depth-first search. A pattern in `after` is a node too, whose prerequisites are the items that match it.
   const earlier = (name: string): string[] => {
     const item = listed.get(name);
-    if (item || !name.includes("*")) return item ? prerequisites(item) : [];
+    if (item) return prerequisites(item);
+    if (!name.includes("*")) return []; // This key is not in the list.
     const pattern = matcher(name);
     return keys.filter((key) => pattern.test(key) && !listed.get(key)?.after?.includes(name));
   };
-  const [placed, entered] = [new Set<string>(), new Set<string>()];
-  const path = [{ name: "", rest: keys.values() }]; // This stack replaces recursion, for which a chain of prerequisites may be too long.
+  const entered = new Set<string>(); // A node that is entered but not placed yet is on the path.
+  const placed = new Set<string>(); // A node is placed after all its prerequisites, so this set has the final order.
+  // This stack replaces recursion, for which a chain of prerequisites may be too long. Its root is a made-up node that needs all keys.
+  const path = [{ name: "", rest: keys.values() }];
   for (let top = path.at(-1); top; top = path.at(-1)) {
     const { done, value: name } = top.rest.next();
     if (done) {

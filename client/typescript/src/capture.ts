@@ -48,7 +48,8 @@ export class Capture {
    */
   #copy(value: unknown, path: Path, depth: number, parents: unknown[]): unknown {
     const same = this.#places.get(value);
-    if (same && depth) {
+    if (same && depth > 0) {
+      // A getter has led to a value that is stored elsewhere, so a reference takes its place.
       this.#members.push({ at: path, same });
       return null;
     }
@@ -79,10 +80,12 @@ export class Capture {
       if (isInJson(json, name) || name === "toJSON" || name === "then") continue;
       const before = earlier.get(name);
       const isGetter = getters.includes(name) || Boolean(Object.getOwnPropertyDescriptor(object, name)?.get);
-      const place = { at: [...path, name], getter: before ? before.getter : (isGetter && json === object) || undefined };
+      const isGetterWithoutToJson = isGetter && json === object; // A toJSON may have left the getter out on purpose.
+      const place = { at: [...path, name], getter: before ? before.getter : isGetterWithoutToJson || undefined };
       try {
         if (before && "lost" in before) throw new Error(before.lost);
-        if (before) this.#storeMember(place, object[name], depth || 1);
+        // The earlier step has already checked a restored member. Its depth is at least 1, as for every value outside the JSON.
+        if (before) this.#storeMember(place, object[name], Math.max(depth, 1));
         else if (depth >= MAX_GETTER_DEPTH) throw new Error("too many getters lead to it");
         else this.#storeMember(place, isGetter ? this.#readGetter(object, name) : this.#readHidden(object, json, name), depth + 1);
       } catch (error) {
@@ -140,6 +143,7 @@ export class Capture {
     };
     // A getter on the object itself, rather than on its class, may be a closure over secrets, which no copy would leave out.
     if (Object.hasOwn(object, name)) throw new Error(HIDDEN);
+    // Run the getter on the public copy. A proxy notes whether the getter reads any data of the object.
     let readsData = false;
     const copy = this.#publicCopy(object) as object;
     const get = (target: object, key: PropertyKey, receiver: unknown) => {
@@ -165,7 +169,8 @@ export class Capture {
     if (!isObject(value) || [Date, URL, Uint8Array].some((builtIn) => value instanceof builtIn)) return value;
     if (this.#publicCopies.has(value)) return this.#publicCopies.get(value);
     const copy = Object.setPrototypeOf(Array.isArray(value) ? [] : {}, Object.getPrototypeOf(value));
-    this.#publicCopies.set(value, copy).set(copy, copy);
+    this.#publicCopies.set(value, copy);
+    this.#publicCopies.set(copy, copy); // A getter may return a part of the copy, which needs no second copy.
     const json = jsonOf(value);
     const add = (name: string, enumerable: boolean) =>
       Object.defineProperty(copy, name, { value: this.#publicCopy(value[name]), enumerable, writable: true, configurable: true });

@@ -16,11 +16,14 @@ import (
 // A streak (boardpb.FailureStreak) records what a worker, or one of its slots, has failed since its last success. Each
 // different item is a strike, and backOffAfter strikes make it back off. This file updates the streaks when attempts and
 // loops end. Only the streak of a whole worker has a History, which outlasts its successes.
+//
+// A slot runs one job of a worker at a time, and a loop is a session of that worker. When a slot or a worker backs off, its
+// ride-out begins: for some time it holds back the last attempt at each item, so that an outage does not park the items.
 
 const (
 	backOffAfter = 5       // different items that a slot or a worker has failed in a row
 	noteEveryMs  = 1000    // successes are stored at most this often, so most completions write no record
-	newRunMs     = 600_000 // an untried item after so long a silence gets a new ride-out
+	newRunMs     = 600_000 // after so long without a failure, the failure of an item's first attempt begins a new ride-out
 )
 
 // isFailing tells that a slot or a worker has failed enough items to back off.
@@ -55,7 +58,7 @@ func changedWorker(x *state.Txn, loop *boardpb.Loop) *boardpb.FailureStreak {
 	return &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern, History: &boardpb.WorkerHistory{}}
 }
 
-// forget removes a streak, which may be nil.
+// forget removes a streak, which may be nil. Staging a streak that has only its name removes the record.
 func forget(x *state.Txn, s *boardpb.FailureStreak) {
 	if s != nil {
 		x.PutFailureStreak(&boardpb.FailureStreak{Worker: s.Worker})
@@ -64,7 +67,8 @@ func forget(x *state.Txn, s *boardpb.FailureStreak) {
 
 func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	_, slot := streaksOf(x, loop)
-	worker, slot := changedWorker(x, loop), proto.CloneOf(slot)
+	worker := changedWorker(x, loop)
+	slot = proto.CloneOf(slot)
 	worker.History.HasFailed = true
 	// The failure of an item that is known to be bad does not count against a healthy worker.
 	if isBlamed(l) && !isFailing(worker) && !isFailing(slot) {
@@ -110,8 +114,12 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 	s.FailsAlone = s.FailsAlone || s.OthersTMs > 0 && s.OthersTMs <= l.AcquiredTMs
 	s.Keys = append(slices.DeleteFunc(s.Keys, func(key string) bool { return key == l.Key }), strings.Clone(l.Key))
 	s.Keys = s.Keys[max(0, len(s.Keys)-backOffAfter):]
-	s.Failures, s.Loop, s.Rev, s.TMs = s.Failures+1, strings.Clone(l.Loop), x.Rev(), x.T()
-	s.FirstGrantRev, s.RanMs = cmp.Or(s.FirstGrantRev, l.Rev), x.T()-l.AcquiredTMs
+	s.Failures++
+	s.FirstGrantRev = cmp.Or(s.FirstGrantRev, l.Rev)
+	// The remaining fields describe the last failure.
+	s.Loop = strings.Clone(l.Loop)
+	s.Rev, s.TMs = x.Rev(), x.T()
+	s.RanMs = x.T() - l.AcquiredTMs
 	x.PutFailureStreak(s)
 }
 
@@ -130,7 +138,8 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	wasShort := ended.GetFailures() <= backOffAfter
 	beganAfterOutage := ended.GetFirstGrantRev() > worker.GetHistory().GetOutageRev()
 	if wasShort && beganAfterOutage {
-		blame(x, ended.Keys, l.Key, loop.Process.Policy.GetRideOutMs() > 0)
+		retrySoon := loop.Process.Policy.GetRideOutMs() > 0
+		blame(x, ended.Keys, l.Key, retrySoon)
 	}
 
 	// A job that began before the failures does not show that their cause is gone.
@@ -141,6 +150,7 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 		return
 	}
 	storeSuccess(x, l, loop, recovers)
+	// This success concerns each failing worker that could have taken the item, and that backed off before the item was granted.
 	noteOthersDidBetter(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
 }
 
@@ -158,7 +168,8 @@ func storeSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, recovers b
 	if h.LastSuccessTMs == 0 {
 		h.FirstSuccessTMs = l.AcquiredTMs
 	}
-	h.LastSuccessTMs, h.LastBeganTMs = x.T(), max(h.LastBeganTMs, l.AcquiredTMs)
+	h.LastSuccessTMs = x.T()
+	h.LastBeganTMs = max(h.LastBeganTMs, l.AcquiredTMs)
 	x.PutFailureStreak(s)
 }
 
@@ -177,7 +188,8 @@ func blame(x *state.Txn, keys []string, completed string, retrySoon bool) {
 			l.Previous[0] = state.ClonePrevious(l.Previous[0])
 			l.Previous[0].BlamesItem = true
 			if log := proto.CloneOf(x.AttemptLog(key, l.Previous[0].Generation)); retrySoon && log != nil {
-				log.KeepsPlace, l.QueuePos = true, 0
+				log.KeepsPlace = true
+				l.QueuePos = 0
 				x.PutAttemptLog(log)
 			}
 			x.PutLease(l)

@@ -53,7 +53,10 @@ func components(named shapes) object {
 	for name, shape := range named {
 		schemas[name] = named.schema(shape)
 	}
-	parameters := object{"board": parameter("path", "board", true, typeSchema("string"), "The board's name. The board `default` always exists.")}
+	const required, optional = true, false
+	parameters := object{
+		"board": parameter("path", "board", required, typeSchema("string"), "The board's name. The board `default` always exists."),
+	}
 	for name, doc := range map[string]string{
 		headerIdempotencyKey: "Up to 64 bytes that identify this write. For one hour, a repeat gets the first answer and changes nothing.",
 		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
@@ -66,7 +69,7 @@ func components(named shapes) object {
 		inprocess.KnownMembersHeader: "The version of the list of nodes that you know, or none. If it is out of date, the answer has Raftboard-Members.",
 		inprocess.AttachmentsHeader:  "With true, you also get items that have files. Otherwise they count as assigned to others.",
 	} {
-		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
+		parameters[name] = parameter("header", name, optional, typeSchema("string"), doc)
 	}
 	return object{
 		"schemas":    schemas,
@@ -140,7 +143,8 @@ func (r *route) parameters() []object {
 	}
 	add := func(in string, fields []field) {
 		for _, f := range fields {
-			if in != "path" || f.name != "board" {
+			isBoard := in == "path" && f.name == "board" // the list already has a reference to it
+			if !isBoard {
 				list = append(list, parameter(in, f.name, f.required || in == "path", f.schema(f.typ), f.doc))
 			}
 		}
@@ -180,10 +184,11 @@ func (r *route) responses(named shapes) object {
 		"5XX": reference("responses", "Problem"),
 	}
 	// A route with no shape for its answer sends a file instead of JSON.
-	if r.answer == "" || r.id == "getKey" {
+	sendsFile := r.answer == ""
+	if sendsFile || r.id == "getKey" {
 		headers[headerMark] = object{"schema": typeSchema("string"), "description": "Set if the version is invalidated, or may rest on one that is."}
 	}
-	if r.answer == "" {
+	if sendsFile {
 		headers["ETag"] = object{"schema": typeSchema("string"), "description": "The SHA-256 of the whole file, in quotes."}
 		headers[headerRef] = object{"schema": typeSchema("string"), "description": "The version that has the file, as KEY@VERSION."}
 		responses["200"] = object{"description": "The file.", "content": fileContent(), "headers": headers}

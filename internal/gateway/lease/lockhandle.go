@@ -26,14 +26,14 @@ type LockHandle struct {
 	Generation  uint64
 	Count       int // of the paths
 
-	// pathHashes has a hash of the path and generation of each lock, because a loop that locks a path
-	// again keeps that lock's older generation. A loop that was opened for one request holds nothing older, so its handle has no
-	// hashes, and stands for the locks of exactly this generation.
+	// pathHashes has a hash of the path and generation of each lock. Generation alone could not identify the locks, because a
+	// path that the loop had locked before keeps its older generation. A loop that was opened for one request holds nothing
+	// older, so its handle has no hashes, and stands for the locks of exactly this generation.
 	pathHashes []byte
 }
 
-// lockHandleSyntax is a constant: the generation, the count, and the ids of incarnation and loop and the path hashes
-// with a checksum. The colon keeps it apart from the handle of a claim.
+// lockHandleSyntax is a constant: it matches lock:GENERATION.COUNT.DATA. DATA encodes the id of the incarnation, the id
+// of the loop, the path hashes and a checksum. The colon keeps it apart from the handle of a claim.
 var lockHandleSyntax = lazyregexp.New(`^lock:([1-9]\d{0,19})\.([1-9]\d{0,2})\.([a-z2-7]{29,})$`)
 
 // IsLockHandle tells the text of a LockHandle from that of a Handle.

@@ -51,7 +51,8 @@ func (g *guided) forget(id guideID) {
 }
 
 // firstCall notes a call. If it is the session's first, firstCall returns a function that forgets the call
-// again. Otherwise it returns nil. s.guided is nil in a bridge, which has only one session.
+// again. Otherwise it returns nil. s.guided is nil in a bridge, the MCP server that runs on an agent's
+// machine, because a bridge has only one session.
 func (s *session) firstCall() (undo func()) {
 	switch {
 	case s.guided == nil && !s.hadGuide.Swap(true):

@@ -69,9 +69,11 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	if e.subagent || !slices.Contains([]string{"UserPromptSubmit", "PostToolBatch", "PostToolUse"}, e.Name) {
 		return jsonform.Object{}, nil
 	}
-	early, stopEarly := a.startNews(ctx, false)
+	// Read the news while the notice is fetched. Fetching a notice cannot make the news untrue.
+	const mayOutdate = false
+	early, stopEarly := a.startNews(ctx, mayOutdate)
 	defer stopEarly()
-	limited, next, stop := timeoutPerCall(ctx)
+	limited, restartTimeout, stop := timeoutPerCall(ctx)
 	defer stop()
 	// An agent without a Listener is served inside a node, which limits the time of its calls itself. We add no
 	// limit there, because a notice that commits during an election must not be lost.
@@ -80,12 +82,13 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	}
 	var notice string
 	err := a.inLoop(limited, func(loop *client.Loop) (err error) {
-		next()
+		restartTimeout()
 		notice, err = loop.Notice(limited)
 		return err
 	})
-	// The board may have no files, and the credential may reach only keys, or only read.
-	if err != nil && !errors.Is(err, client.ErrWrongMode) && !errors.Is(err, client.ErrForbidden) {
+	// It is no failure if the board has no files, or if the credential reaches only keys or only reads.
+	hasNoNotices := errors.Is(err, client.ErrWrongMode) || errors.Is(err, client.ErrForbidden)
+	if err != nil && !hasNoNotices {
 		return nil, err
 	}
 	text := strings.TrimSpace(notice + "\n" + a.news(ctx, early))
@@ -195,10 +198,14 @@ func cutFolder(file, folder string) (below string, found bool) {
 func (a *Agent) lockOfOthers(ctx context.Context, paths []string) (found *boardpb.PathLock, err error) {
 	outsideTree := !slices.ContainsFunc(paths, func(p string) bool { return !path.IsAbs(p) && !filepath.IsAbs(p) })
 	look := func(q *wirepb.LocksQuery) error {
-		q.Paths, q.Limit, found = paths, 2, nil
+		found = nil
+		q.Paths = paths
+		q.Limit = 2 // one of the two may be the lock on the whole tree, which may not count
 		answer, _, err := a.board().Locks(ctx, q, client.ReadOptions{})
 		for _, lock := range answer.GetLocks() {
-			if lock.Path != "." || !outsideTree { // a lock on the whole tree must not keep an agent from its scratch files
+			// The lock on the whole tree must not keep an agent from its scratch files outside the tree.
+			isHarmless := lock.Path == "." && outsideTree
+			if !isHarmless {
 				found = lock
 			}
 		}
@@ -209,15 +216,17 @@ func (a *Agent) lockOfOthers(ctx context.Context, paths []string) (found *boardp
 		err = a.inLoop(ctx, func(loop *client.Loop) error {
 			opened = true
 			err := look(&wirepb.LocksQuery{ExceptLoop: loop.ID()})
-			if found != nil && a.Loop == "" {
-				// The agent's cached loop may have ended, and the lock may belong to the agent's new loop. Only a write
-				// shows that a loop has ended, and inLoop then repeats this function with the new one.
+			loopIsCached := a.Loop == "" // the agent gave only its name, for which inLoop has looked up a loop
+			if found != nil && loopIsCached {
+				// The cached loop may have ended, and the lock may belong to the agent's new loop. Only a write shows that a
+				// loop has ended. If this keepalive does, inLoop notices it, and repeats this function with the new loop.
 				_, _ = loop.Keepalive(ctx)
 			}
 			return err
 		})
 		// Go on without a loop only if none could be opened, because the agent may not have one or the board is closed.
-		if opened || !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrStopping) {
+		cannotHaveLoop := !opened && (errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrStopping))
+		if !cannotHaveLoop {
 			return found, err
 		}
 	}

@@ -15,9 +15,11 @@ import (
 )
 
 func lockTool() Tool {
+	const requiredParams = 1
 	return define("bb_lock", Adds, "Lock files or directories of the repository before you edit them, so that other agents keep off. "+
 		"Name all in one call. A lock ends with your item, or when you unlock it.",
-		1, []param{{"paths", aList, ""}, {"wait", aWait, ""}, {"unlock", aFlag, ""}, {"lease", aString, "of the item that it is for"}}, lockPaths)
+		requiredParams,
+		[]param{{"paths", aList, ""}, {"wait", aWait, ""}, {"unlock", aFlag, ""}, {"lease", aString, "of the item that it is for"}}, lockPaths)
 }
 
 type lockInput struct {
@@ -53,7 +55,7 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 		}
 	}
 	req := lease.LockRequest{Paths: paths, WaitMs: in.Wait.wait().Milliseconds(), For: item}
-	if item == nil && a.Keeper == nil {
+	if item == nil && a.Keeper == nil { // the lock is tied to no item, and no Keeper renews it
 		req.TTLMs = unattendedTTL.orDefault()
 	}
 	grant, res, err := a.Loops.Lock(ctx, a.Caller, req)
@@ -68,7 +70,8 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 		out.add("You already held %d of them.", len(again))
 	}
 	if !slices.Equal(paths, in.Paths) { // a model in a subdirectory may have meant a path from the top
-		out.add("From the repository's top, they are:\n%s", quotedRows(describeLocks(res.Locks), false))
+		const hasMoreRows = false
+		out.add("From the repository's top, they are:\n%s", quotedRows(describeLocks(res.Locks), hasMoreRows))
 	}
 	if a.Dir == "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }) {
 		out.add("This server takes paths as they are, and other agents name them relative to the repository's top. To keep those off, call bb_lock that way.")
@@ -115,8 +118,8 @@ func (a *Agent) hasFile(path string) bool {
 func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
 	err = a.inLoop(ctx, func(loop *client.Loop) error {
 		status, _, err := loop.Board().LoopStatus(ctx, loop.ID(), client.ReadOptions{})
-		// Only the keys of phases and locks have a colon.
-		if items := slices.DeleteFunc(status.GetLeases(), func(l *boardpb.Lease) bool { return strings.Contains(l.Key, ":") }); len(items) == 1 {
+		isPhaseOrLock := func(l *boardpb.Lease) bool { return strings.Contains(l.Key, ":") } // an item's key has no colon
+		if items := slices.DeleteFunc(status.GetLeases(), isPhaseOrLock); len(items) == 1 {
 			item = new(lease.HandleOf(loop.Board(), items[0]))
 		}
 		return err
@@ -157,7 +160,8 @@ func unlockPaths(ctx context.Context, a *Agent, paths []string, item *lease.Hand
 		return nil, err
 	}
 	for _, path := range paths {
-		a.finished(boardpb.LockKey(path), 0)
+		const anyGeneration = 0
+		a.finished(boardpb.LockKey(path), anyGeneration)
 	}
 	switch n := res.GetTally(); {
 	case n.GetChanged() > 0:

@@ -41,7 +41,7 @@ type AddressSaver struct {
 	wake   chan struct{}
 	heard  atomic.Int64 // counts the different lists of members
 	saved  int64        // the value of heard for which the profile is current; it starts at 1, because the first list is no change
-	looked bool         // Save has had an answer
+	looked bool         // a node has answered a call of Save
 }
 
 // NewAddressSaver takes the calls that ask the cluster for its endpoints and its URLs. With local, endpoints may answer from one
@@ -78,9 +78,11 @@ func (s *AddressSaver) Run(ctx context.Context) {
 			return
 		}
 		if s.Save(ctx) {
-			again, retry = time.After(followEvery), time.Second
-		} else { // a change of members often comes with an election
-			again, retry = time.After(retry), min(2*retry, followEvery)
+			again = time.After(followEvery)
+			retry = time.Second
+		} else { // try again soon, because a change of members often comes with an election, during which Save fails
+			again = time.After(retry)
+			retry = min(2*retry, followEvery)
 		}
 	}
 }
@@ -95,23 +97,24 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	step := time.AfterFunc(followWithin, cancel)
 	defer step.Stop()
 	heard := max(s.heard.Load(), s.saved)
-	endpoints, err := s.endpoints(ctx, true)
+	const fromOneNode, fromCluster = true, false
+	endpoints, err := s.endpoints(ctx, fromOneNode)
 	if err != nil {
 		return false
 	}
 	s.looked = true
 	p, same := s.used.reread() // another command may have written it since
-	// A node that is still joining soon has a URL, but asking one that is down costs a second each
-	// time. So the pauses between such tries double.
-	lacksURLs := len(p.URLs) < len(endpoints) && p.Age() > min(time.Since(p.Changed)/2, urlsAgain)
-	outdated := heard > s.saved || lacksURLs || !slices.Equal(Behind(endpoints, p.Fixed), p.Endpoints)
+	// A node that is still joining soon has a URL, but asking one that is down costs a second each time. So the pauses between
+	// such tries double: the time since the profile was written (Age) must exceed half the time since its endpoints changed.
+	retriesURLs := len(p.URLs) < len(endpoints) && p.Age() > min(time.Since(p.Changed)/2, urlsAgain)
+	outdated := heard > s.saved || retriesURLs || !slices.Equal(Behind(endpoints, p.Fixed), p.Endpoints)
 	if !same || !outdated || !p.Writable() {
 		return true
 	}
 	step.Reset(followWithin)
 	// The first answer was one node's own list, which may be out of date, as that of a removed node is. So ask the cluster before
 	// storing it.
-	if endpoints, err = s.endpoints(ctx, false); err != nil || len(endpoints) == 0 {
+	if endpoints, err = s.endpoints(ctx, fromCluster); err != nil || len(endpoints) == 0 {
 		return false
 	}
 	step.Reset(followWithin)

@@ -21,7 +21,7 @@ func fold(name string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.ToUpper(norm.NFKD.String(name))), "ß", "ss")
 }
 
-// AsOnDisk gives a path below dir, with slashes, the letter case in which its existing parts were created.
+// AsOnDisk returns name, a path with slashes below dir, with each existing part in the letter case in which it was created.
 func AsOnDisk(dir, name string) string {
 	segments, seen := strings.Split(name, "/"), listings{}
 	for i, segment := range segments {
@@ -31,7 +31,7 @@ func AsOnDisk(dir, name string) string {
 	return strings.Join(segments, "/")
 }
 
-// listings has the entries of some directories, by their folded names.
+// listings caches the entries of some directories. The first key is the directory, and the second is an entry's folded name.
 type listings map[string]map[string][]string
 
 // spelling returns the name under which dir lists the entry that name opens. The two differ only on a disk that ignores case. A
@@ -41,8 +41,9 @@ func (l listings) spelling(dir, name string) string {
 	if otherCase == name {
 		otherCase = strings.ToLower(name)
 	}
-	// On a disk that ignores case, an entry exists under both spellings. Otherwise there is no need to list the directory.
-	if otherCase == name || !exists(dir, otherCase) || !exists(dir, name) {
+	// Only if the entry opens under both spellings may the disk ignore case, and the listing show another spelling.
+	opensUnderBoth := otherCase != name && exists(dir, otherCase) && exists(dir, name)
+	if !opensUnderBoth {
 		return name
 	}
 	if l[dir] == nil {

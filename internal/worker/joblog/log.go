@@ -33,20 +33,21 @@ type Log struct {
 	barBytes int         // how much the states of progress bars have added to the log
 	redrawn  bool        // a progress bar has changed since the last report
 
-	fromStdout, completed bool // with both, the board has standard output as the result
+	fromStdout bool // standard output becomes the item's result
+	completed  bool // the board has accepted the item's completion
 
 	// The details are sent whole, and the board keeps those that arrive last.
 	progress   *string
 	counts     Tally
 	shares     *Log   // the log of the batch, which readers see instead of this one
-	details    uint64 // counts their changes
-	newDetails bool
+	details    uint64 // rises with each change of the details
+	newDetails bool   // the next report must carry the details
 
 	changes, delivered uint64
 	waitsSince         time.Time // zero unless the reporter lists it
 	endingCommands     int       // commands in flight that end the attempt
-	countRefused       bool
-	doubted            []string // the names of the counts that the job was warned of
+	countRefused       bool      // the job has given a count that no board takes
+	doubted            []string  // the names of the counts that the job was warned of
 	refusal            *boardpb.Result
 }
 
@@ -60,7 +61,8 @@ func (l *Log) changed() {
 }
 
 func (l *Log) detailsChanged() {
-	l.details, l.newDetails = l.details+1, true
+	l.details++
+	l.newDetails = true
 	l.changed()
 }
 
@@ -86,7 +88,9 @@ func (l *Log) print(stdout bool, p []byte) {
 			l.showBars()
 		})
 	}
-	l.printedAt, l.ended, l.shares = time.Now(), false, nil
+	l.printedAt = time.Now()
+	l.ended = false
+	l.shares = nil // an attempt with output of its own does not show the log of its batch
 	l.changed()
 }
 
@@ -95,7 +99,8 @@ func (l *Log) showBars() {
 	if l.barTimer != nil {
 		l.barTimer.Stop()
 	}
-	l.barTimer, l.redrawn = nil, false
+	l.barTimer = nil
+	l.redrawn = false
 	for _, stdout := range []bool{true, false} {
 		if held := l.stream(stdout).bars.Flush(); len(held) > 0 {
 			l.barBytes += len(held)
@@ -120,7 +125,8 @@ func (l *Log) Explain(cause string) {
 	} else if l.stdout.midLine || l.stderr.midLine {
 		line = "\n" + line
 	}
-	l.print(false, []byte(line))
+	const toStdout = false
+	l.print(toStdout, []byte(line))
 }
 
 // Keep makes sure that the board gets the cause of the attempt's end, by putting it in front of the progress text, which every
@@ -130,7 +136,8 @@ func (l *Log) Keep(cause string, logged bool) {
 	defer l.mu.Unlock()
 	l.pendingCause = cause
 	if !logged {
-		l.settleCause(true)
+		const logsOff = true // the output lacks the cause, just as if the board kept no output
+		l.settleCause(logsOff)
 	}
 	l.detailsChanged()
 }
@@ -204,16 +211,22 @@ func (l *Log) Copy(other *Log) {
 	list := l.r.link.Secrets()
 	other.mu.Lock()
 	other.showBars()
-	other.mask(list, false)
+	const moreMayCome = false
+	other.mask(list, moreMayCome)
 	out, at, progress := other.output, other.printedAt, other.progress
 	other.mu.Unlock()
-	out.turns, out.stdout.raw, out.stderr.raw, out.stdout.sent, out.stderr.sent = nil, nil, nil, 0, 0
+	// The copy shares no buffers for masking with the other log, and the board has none of its output yet.
+	out.turns = nil
+	out.stdout.raw, out.stderr.raw = nil, nil
+	out.stdout.sent, out.stderr.sent = 0, 0
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.printed() {
 		return
 	}
-	l.output, l.printedAt, l.shares = out, at, nil
+	l.output = out
+	l.printedAt = at
+	l.shares = nil
 	if l.progress == nil {
 		l.progress = progress
 	}
@@ -246,7 +259,7 @@ func (l *Log) end() {
 type parcel struct {
 	log              *Log
 	report           *boardpb.AttemptReport // nil if there is nothing to tell
-	changes, details uint64                 // the log's counters when the report was made
+	changes, details uint64                 // the log's counters when the report was made; details is 0 if the report has none
 	partial          bool                   // some output had to wait for the next report
 }
 
@@ -256,15 +269,21 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	p := parcel{log: l, changes: changes}
 	isCompleted := completes || l.completed
 	isResult := l.fromStdout && l.stdout.written > 0 && isCompleted
-	pieces, printed := l.unsent(!isResult), l.stdout.written+l.stderr.written
+	withStdout := !isResult
+	pieces := l.unsent(withStdout)
+	printed := l.stdout.written + l.stderr.written
+	fallsBehind := !l.ended && l.behindAt > 0 && printed-l.behindAt >= uint64(room)
 	switch {
 	case sizeOf(pieces) <= room:
 		l.behindAt = 0
 	// The board keeps no output, or the job prints faster than the reports can carry it. The older output is skipped.
-	case room == 0, !l.ended && l.behindAt > 0 && printed-l.behindAt >= uint64(room):
-		pieces, l.behindAt = newest(pieces, room/2), printed
+	case room == 0, fallsBehind:
+		pieces = newest(pieces, room/2) // each of the two streams gets half the room
+		l.behindAt = printed
 	default:
-		pieces, l.behindAt, p.partial = oldest(pieces, room), printed, true
+		pieces = oldest(pieces, room)
+		l.behindAt = printed
+		p.partial = true
 	}
 	isFinal := l.ended && changes == l.changes && !p.partial
 	owesLast := l.offered && !l.lastSent // the board has output, and has not heard that it is complete
@@ -278,13 +297,16 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	}
 	p.report = &boardpb.AttemptReport{Key: l.key, Generation: l.generation, Output: pieces, Last: last, StdoutIsResult: isResult}
 	if len(pieces) > 0 {
-		p.report.QuietMs, l.offered = time.Since(l.printedAt).Milliseconds(), true
+		p.report.QuietMs = time.Since(l.printedAt).Milliseconds()
+		l.offered = true
 	} else if l.redrawn { // the job must not look as if it hung
 		p.report.QuietMs = max(1, time.Since(l.printedAt).Milliseconds())
 	}
 	l.redrawn = false
 	if withDetails {
-		p.details, p.report.Progress, l.newDetails = l.details, l.progress, false
+		l.newDetails = false
+		p.details = l.details
+		p.report.Progress = l.progress
 		p.report.Counts = l.counts.Counts()
 		if l.shares != nil {
 			p.report.SharesKey, p.report.SharesGeneration = l.shares.key, l.shares.generation
@@ -326,16 +348,21 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.end()
-	// Masking is skipped only if there is nothing to send: all output is on stdout, and this command stores it as the result.
 	l.endingCommands++
-	if !completes || !l.fromStdout || l.stderr.written > 0 {
-		l.mask(list, false)
+	// If this command stores all the output as the item's result, the report has none to send, and masking is needless.
+	allOutputIsResult := completes && l.fromStdout && l.stderr.written == 0
+	if !allOutputIsResult {
+		const moreMayCome = false
+		l.mask(list, moreMayCome)
 	}
 	p := l.pack(room, completes, l.changes)
 	return p.report, func(accepted, carried bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.endingCommands, l.completed = l.endingCommands-1, l.completed || accepted && completes
+		l.endingCommands--
+		if accepted && completes {
+			l.completed = true
+		}
 		arrived := accepted && (carried || p.report == nil)
 		// A pending cause keeps the log unsent. Only the answer to a Report says whether the board keeps output, which settleCause
 		// needs to know.

@@ -47,15 +47,17 @@ func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 |
 func (o *output) holdsBars() bool { return o.stdout.bars.Holds() || o.stderr.bars.Holds() }
 
 func (o *output) write(stdout bool, p []byte) {
-	s, keep := o.stream(stdout), boardpb.LogTailBytes+o.margin+secrets.ColorBytes
-	s.written, s.midLine = s.written+uint64(len(p)), p[len(p)-1] != '\n'
+	s := o.stream(stdout)
+	s.written += uint64(len(p))
+	s.midLine = p[len(p)-1] != '\n'
 	// Only the last keep bytes are needed. raw may grow to twice that before the older bytes are dropped, which saves copying.
+	keep := boardpb.LogTailBytes + o.margin + secrets.ColorBytes
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
 	}
 	s.raw = append(s.raw, p...)
 	if n := len(o.turns); n > 0 && o.turns[n-1].stdout == stdout {
-		o.turns = o.turns[:n-1]
+		o.turns = o.turns[:n-1] // the same stream goes on, so the new turn replaces its last one
 	} else if n == 2*boardpb.MaxLogPieces { // the oldest bytes lose their order, as on the board
 		o.turns = slices.Delete(o.turns, 0, n/2)
 	}
@@ -70,16 +72,24 @@ func (o *output) mask(list secrets.List, more bool) {
 		return
 	}
 	o.margin = list.Longest()
-	texts := map[bool]secrets.Text{true: list.Scan(string(o.stdout.raw), more), false: list.Scan(string(o.stderr.raw), more)}
+	stdoutText := list.Scan(string(o.stdout.raw), more)
+	stderrText := list.Scan(string(o.stderr.raw), more)
 	var pieces []*boardpb.Output
-	for _, t := range append(o.turns, turn{true, o.stdout.written}, turn{false, o.stderr.written}) {
-		s, text := o.stream(t.stdout), texts[t.stdout]
-		start := s.written - uint64(len(s.raw))
-		// from skips the bytes that are masked already or too old for the log. to stops before a possible start of a secret.
-		from, to := max(s.taken, s.written-min(s.written, boardpb.LogTailBytes)), min(t.until, start+uint64(text.Settled))
+	// The two added turns take whatever the recorded turns leave of each stream.
+	for _, t := range append(o.turns, turn{stdout: true, until: o.stdout.written}, turn{stdout: false, until: o.stderr.written}) {
+		s, text := o.stream(t.stdout), stderrText
+		if t.stdout {
+			text = stdoutText
+		}
+		start := s.written - uint64(len(s.raw)) // the offset of raw in the stream
+		oldestForLog := s.written - min(s.written, boardpb.LogTailBytes)
+		from := max(s.taken, oldestForLog)
+		to := min(t.until, start+uint64(text.Settled)) // stop before a possible start of a secret
 		if from < to {
 			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.Masked(int(from-start), int(to-start))}
-			pieces, s.taken, s.end = append(pieces, piece), to, logtail.End(piece)
+			pieces = append(pieces, piece)
+			s.taken = to
+			s.end = logtail.End(piece)
 		}
 	}
 	o.tail = logtail.Append(o.tail, pieces...)
@@ -87,7 +97,8 @@ func (o *output) mask(list secrets.List, more bool) {
 	// Keep enough raw bytes to find a secret that goes on in the next write. Color codes inside a secret make it longer.
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
 		kept := lastOf(s.raw, 2*(o.margin+secrets.ColorBytes))
-		if !more || !slices.Contains(kept, '\x1b') {
+		needsRoomForColors := more && slices.Contains(kept, '\x1b')
+		if !needsRoomForColors {
 			kept = lastOf(kept, 2*o.margin)
 		}
 		s.raw = slices.Clone(kept)
@@ -115,7 +126,8 @@ func sizeOf(pieces []*boardpb.Output) (bytes int) {
 func oldest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
 	for _, piece := range pieces {
 		if n := min(bytes, len(piece.Data)); n > 0 {
-			out, bytes = append(out, &boardpb.Output{Stdout: piece.Stdout, Offset: piece.Offset, Data: piece.Data[:n]}), bytes-n
+			out = append(out, &boardpb.Output{Stdout: piece.Stdout, Offset: piece.Offset, Data: piece.Data[:n]})
+			bytes -= n
 		}
 	}
 	return out
@@ -124,11 +136,12 @@ func oldest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
 // newest keeps the end of each stream, up to the given number of bytes. With 0, its pieces are empty, and only say how far the
 // streams have got.
 func newest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
-	used := map[bool]int{}
+	used := map[bool]int{} // how many bytes of each stream are in out; the key is the field Stdout
 	for _, piece := range slices.Backward(pieces) {
 		if before, seen := used[piece.Stdout]; !seen || before < bytes {
 			n := min(bytes-before, len(piece.Data))
-			out, used[piece.Stdout] = append(out, logtail.From(piece, logtail.End(piece)-uint64(n))), before+n
+			out = append(out, logtail.From(piece, logtail.End(piece)-uint64(n)))
+			used[piece.Stdout] = before + n
 		}
 	}
 	slices.Reverse(out)

@@ -26,8 +26,8 @@ func (s interceptors) drainLibraryStreams(server any, stream grpc.ServerStream, 
 		}
 	}()
 	err := next(server, cancellableStream{stream, ctx})
-	// Unless it was the drain that ended the handler, pass its result on.
-	if ctx.Err() == nil || stream.Context().Err() != nil {
+	endedByDrain := ctx.Err() != nil && stream.Context().Err() == nil
+	if !endedByDrain {
 		return err
 	}
 	if call.FullMethod == healthpb.Health_Watch_FullMethodName { // the handler may have ended before it sent this

@@ -10,15 +10,21 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// addPreviews adds to a row of a search the preview of a key's value, or those of an item's input, result and error.
 func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirepb.SearchRow) {
-	if m.Lease == nil {
-		row.Value = valuePreview(b, b.EntryAt(m.Key, cmp.Or(m.Matched, m.Entry).GetVersion()), false)
+	if m.Lease == nil { // the key is no item
+		const gone = false
+		row.Value = valuePreview(b, b.EntryAt(m.Key, cmp.Or(m.Matched, m.Entry).GetVersion()), gone)
 		return
 	}
 	item := m.Values(b)
-	row.Input, row.Result = valuePreview(b, item.Input, item.InputGone), valuePreview(b, item.Result, item.ResultGone)
-	if item.Result != nil && item.Result.Key != m.Key && mayReadKey(b, actor, item.Result.Key) != nil {
-		row.Result = &wirepb.Preview{Withheld: true}
+	row.Input = valuePreview(b, item.Input, item.InputGone)
+	row.Result = valuePreview(b, item.Result, item.ResultGone)
+	// A result may be stored under another key, which the reader may not be allowed to see.
+	if item.Result != nil && item.Result.Key != m.Key {
+		if refused := mayReadKey(b, actor, item.Result.Key); refused != nil {
+			row.Result = &wirepb.Preview{Withheld: true}
+		}
 	}
 	if p := insight.ErrorPreview(m.Lease); p.Text != "" {
 		row.Error = preview(p)

@@ -39,17 +39,19 @@ class Node:
 
     def __init__(self, url: SplitResult, config: Config, cluster_id: str = "") -> None:
         self.url = url
-        self.own_url: SplitResult | None = None  # As the cluster lists the node.
-        self.members_version = "none"  # Of the last list of cluster members that this node has sent.
+        self.own_url: SplitResult | None = None  # The URL under which the cluster lists the node.
+        self.members_version = "none"  # The version of the last list of cluster members that this node has sent.
         self.is_learned = bool(cluster_id)
         self._cluster_id = cluster_id
         self._tls = config.tls if url.scheme == "https" else None
         server_name = (config.server_name or url.hostname) if self._tls else None
         self.dialer = Dialer(url.hostname or "", port_of(url), server_name)
         self._busy: set[Connection] = set()
-        self._idle: dict[Connection, float] = {}  # Since when, with the oldest first.
+        self._idle: dict[Connection, float] = {}  # The time since which each has been idle, with the oldest first.
         self._sweep: asyncio.TimerHandle | None = None
-        self.heard_at = self._transfer_moved_at = self._looked_at = 0.0
+        self.heard_at = 0.0  # When the node last answered a request.
+        self._transfer_moved_at = 0.0
+        self._looked_at = 0.0  # When transfer_moved_at last looked at the busy connections.
         self._probe: asyncio.Task[bool] | None = None
 
     def take_idle(self) -> Connection | None:
@@ -71,7 +73,8 @@ class Node:
 
     async def _check_cluster(self, connection: Connection) -> None:
         """Check the server's cluster ID before a token is sent, because another cluster may have taken the address."""
-        allowed, connection.bytes_left = connection.bytes_left, MAX_UNVERIFIED_BYTES
+        allowed = connection.bytes_left
+        connection.bytes_left = MAX_UNVERIFIED_BYTES
         response = await self._round_trip(connection, "GET", "/v1/cluster/id", {}, b"")
         connection.bytes_left = allowed
         try:
@@ -127,7 +130,7 @@ class Node:
     def keep_idle(self, connection: Connection) -> None:
         self._idle[connection] = now()
         if not self._sweep:
-            self._drop_old()
+            self._drop_old()  # This also starts the timer.
         if len(self._idle) > MAX_IDLE:
             self._drop(connection)
 
@@ -156,7 +159,8 @@ class Node:
         """When a large request or answer last made progress."""
         if now() - self._looked_at > 0.1:  # Hundreds of calls may ask, so the answer is reused for a short time.
             moving = (connection.moved_at() for connection in self._busy if connection.is_large)
-            self._transfer_moved_at, self._looked_at = max([self._transfer_moved_at, *moving]), now()
+            self._transfer_moved_at = max([self._transfer_moved_at, *moving])
+            self._looked_at = now()
         return self._transfer_moved_at
 
     async def responds(self, headers: dict[str, str], patience: float) -> bool:

@@ -34,11 +34,12 @@ def secrets_in_environment() -> set[str]:
     """
     environ = os.environ.copy()
     patterns = environ.get("RAFTBOARD_MASK", "").replace(",", " ").split()
-    added = re.compile("|".join(map(re.escape, patterns)).replace(r"\*", ".*"), re.IGNORECASE)
+    named_by_user = re.compile("|".join(map(re.escape, patterns)).replace(r"\*", ".*"), re.IGNORECASE)
     values: list[str] = []
     for name, value in environ.items():
+        # A variable with a secret's name is masked whole. Any variable may also hold a password inside its text.
         texts = [value]
-        if (_SECRET_NAME.search(name) and not _PUBLIC_NAME.search(name)) or added.fullmatch(name):
+        if (_SECRET_NAME.search(name) and not _PUBLIC_NAME.search(name)) or named_by_user.fullmatch(name):
             texts += _json_values(value)
             values += texts
         for text in texts:
@@ -85,7 +86,7 @@ def settled(text: str, secrets: Collection[str]) -> int:
     """
     if text.endswith("\n"):
         return len(text)
-    starts = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
-    end = len(text) - max(starts, default=0)
+    prefix_lengths = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
+    end = len(text) - max(prefix_lengths, default=0)
     # If the cut would fall inside another secret, the two parts would be masked differently. Then nothing is sent yet.
     return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0

@@ -40,7 +40,7 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 				return err
 			}
 			l := b.AttachLoop(a.g.Loop)
-			key, release := a.remote.Conn.ReserveKey()
+			key, release := a.remote.Conn.ReserveKey() // an idempotency key, which also names the wait if it must be withdrawn
 			defer release()
 			for i, arg := range args {
 				if strings.HasPrefix(arg, "kv:") || strings.HasPrefix(arg, "lease:") {
@@ -48,9 +48,10 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 				}
 			}
 			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after, Stay: stay}
-			// An argument with a colon watches something other than files. For those, Resume reports all that the loop has not seen yet,
-			// and not only the changes from now on. An explicit --after 0 turns that off.
-			op.Resume = (after > 0 || !c.Flags().Changed("after")) && slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, ":") })
+			watchesMoreThanFiles := slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, ":") })
+			onlyFromNow := after == 0 && c.Flags().Changed("after")
+			// For keys, leases, phases and desks, Resume reports all that the loop has not seen yet, and not only the changes from now on.
+			op.Resume = watchesMoreThanFiles && !onlyFromNow
 			send := func() (*boardpb.Result, error) {
 				return l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}})
 			}

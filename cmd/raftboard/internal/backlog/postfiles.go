@@ -17,7 +17,8 @@ import (
 // findFiles finds and checks the files to attach to every row. Each row also gets the files in common, which
 // --attach names.
 func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
-	limits, files := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]transfer.File, list.Len())
+	limits := transfer.NewUploader(c.a.console, c.board, c.settings) // it only checks sizes here
+	files := make([][]transfer.File, list.Len())
 	for i := range files {
 		item, err := list.Item(i)
 		if err == nil {
@@ -29,7 +30,7 @@ func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
 		if err = cmp.Or(err, limits.CheckSizes(files[i]), list.ctx.Err()); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
-		if len(files[i]) > 0 {
+		if len(files[i]) > 0 { // list.files is set only if some row has files
 			list.files = files
 		}
 	}
@@ -48,25 +49,33 @@ func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
 // postWithFiles posts the rows, and uploads files only for those that the board lacks. If the board removes an item meanwhile, it
 // refuses that row, because files that were not uploaded have no ticket, the proof of an upload. Another pass then uploads them.
 func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts client.PostAllOptions) (client.Posted, error) {
-	for earlier, refusedRow := 0, -1; ; {
-		posted, err := c.postPass(ctx, list, opts, refusedRow < 0)
-		posted.New, posted.Existing = posted.New+earlier, max(0, posted.Existing-earlier)
+	earlier := 0     // how many items the earlier passes have posted
+	refusedRow := -1 // the row at which the last pass was refused
+	for {
+		isFirstPass := refusedRow < 0
+		posted, err := c.postPass(ctx, list, opts, isFirstPass)
+		// This pass has counted the items of the earlier passes as existing, but to the user they are new.
+		posted.New += earlier
+		posted.Existing = max(0, posted.Existing-earlier)
 		row, named := errors.AsType[*client.ItemError](err)
 		e, isRefusal := errors.AsType[*client.Error](err)
 		rowLacksTicket := isRefusal && named && e.Result.GetField() == "ticket"
 		if !rowLacksTicket || row.Index == refusedRow {
 			return posted, err
 		}
-		earlier, refusedRow = posted.New, row.Index
+		earlier = posted.New
+		refusedRow = row.Index
 	}
 }
 
 // postPass posts each row as soon as its files, and those of the rows before it, have arrived. The files of a row that
 // was posted before are only hashed, so that the board can tell whether they differ. first is false for a repeated pass.
 func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client.PostAllOptions, first bool) (client.Posted, error) {
-	u, uploads := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]*transfer.Upload, list.Len())
+	u := transfer.NewUploader(c.a.console, c.board, c.settings)
 	u.Patience = opts.WaitForRoom
-	explain := opts.CheckIndexes
+	uploads := make([][]*transfer.Upload, list.Len())
+	callersCheck := opts.CheckIndexes
+	// PostFunc calls CheckIndexes before its first write, with the rows that no interrupted run has sent. This queues the uploads.
 	opts.CheckIndexes = func(unsent []int) error {
 		onBoard, err := c.rowsOnBoard(ctx, list)
 		if err != nil {
@@ -77,23 +86,26 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 			isUnsent[i] = true
 		}
 		for i, files := range list.files {
-			// An earlier run has sent this row. The board skips it even after a purge, so the first pass only hashes its files, which the
-			// second argument of Add asks for. But if somebody has deleted the item, a later pass must upload them.
 			if !isUnsent[i] {
-				uploads[i] = u.Add(files, onBoard[i] || first)
+				// An earlier run has sent this row. The board skips it even after a purge, so the first pass only hashes its files.
+				// But if somebody has deleted the item, a later pass must upload them.
+				onlyHash := onBoard[i] || first
+				uploads[i] = u.Add(files, onlyHash)
 			}
 		}
 		for _, i := range unsent {
-			// If the parent has started afresh, a child from its earlier start runs again, and needs the new files.
+			// A child is an item that a job posts. If that job has started afresh, its earlier children run again, and need the new files.
 			mayBeRedone := opts.Child && !first
-			uploads[i] = u.Add(list.files[i], onBoard[i] && !mayBeRedone)
+			onlyHash := onBoard[i] && !mayBeRedone
+			uploads[i] = u.Add(list.files[i], onlyHash)
 		}
 		if !first {
 			return nil
 		}
-		return cmp.Or(explain(unsent), u.CheckRoom(ctx))
+		return cmp.Or(callersCheck(unsent), u.CheckRoom(ctx))
 	}
 	var stop func()
+	// Ready gets each batch before it is sent. It waits for the first row's files, and cuts the batch at a row whose files are late.
 	opts.Ready = func(batch []*boardpb.Item, indexes []int) (_ []*boardpb.Item, err error) {
 		if stop == nil { // only now have all checks passed
 			stop = u.Start(ctx)
@@ -124,7 +136,8 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 // reach no pattern that covers them all.
 func (c *backlogCheck) rowsOnBoard(ctx context.Context, list *postList) ([]bool, error) {
 	const readsAtOnce = 32
-	keys, onBoard := make([]string, 0, list.Len()), make([]bool, list.Len())
+	keys := make([]string, 0, list.Len())
+	onBoard := make([]bool, list.Len())
 	for _, item := range list.all() {
 		keys = append(keys, item.Key)
 	}

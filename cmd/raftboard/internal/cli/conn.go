@@ -79,18 +79,22 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 		return client.Config{}, err
 	}
 	name, err := rem.g.WhoAmI()
-	if err != nil && rem.g.Token == "" && rem.g.TokenFile == "" {
+	hasToken := rem.g.Token != "" || rem.g.TokenFile != "" // a token says who calls, so the command can go on without a name
+	if err != nil && !hasToken {
 		return client.Config{}, err
 	}
 	cfg := client.DefaultConfig()
-	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = rem.g.Endpoints, rem.g.As, name, rem.g.Timeout
+	cfg.Endpoints = rem.g.Endpoints
+	cfg.As, cfg.User = rem.g.As, name
+	cfg.Timeout = rem.g.Timeout
 	cfg.Token, cfg.TokenFile = rem.g.Token, rem.g.TokenFile
 	cfg.Dialer = rem.dial
 	cfg.NoLeader = min(noLeader, cfg.Timeout)
 	if wait := rem.g.leaderWait; wait < 0 {
 		return client.Config{}, exitcode.Usagef("--leader-wait 1m", "--leader-wait %v is negative", wait)
 	} else if wait > 0 {
-		cfg.NoLeader, cfg.Timeout = wait, max(cfg.Timeout, wait)
+		cfg.NoLeader = wait
+		cfg.Timeout = max(cfg.Timeout, wait)
 	}
 	if cfg.TLS, err = rem.g.Secure(); err != nil {
 		return client.Config{}, err
@@ -106,7 +110,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if err := rem.g.checkToken(rem.console); err != nil {
 		return client.Config{}, err
 	}
-	if p := rem.g.login.tokenOwner; p != nil {
+	if p := rem.g.login.tokenOwner; p != nil { // the token file belongs to a profile, so the client asks that profile for the token
 		cfg.Token, cfg.TokenFile = "", ""
 		if cfg.TokenFunc, err = p.FollowToken(); err != nil {
 			return client.Config{}, ProfileError(err)
@@ -183,7 +187,7 @@ func (rem *Remote) unreachable(endpoints []string, causes []error) error {
 	switch {
 	case rem.g.DataDir != "":
 		hint = "start the node of " + rem.g.DataDir + " (raftboard serve), or name another with --endpoints HOST:PORT"
-	case rem.g.login.endpoints:
+	case rem.g.login.endpoints: // the endpoints come from a profile
 		hint = profile.MovedHint
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"

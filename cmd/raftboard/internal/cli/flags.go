@@ -44,17 +44,17 @@ type Globals struct {
 	// Only some commands for operators have --data-dir.
 	DataDir string
 
-	flags       *pflag.FlagSet  // the global ones
-	typed       map[string]bool // the flags on the command line
-	impliedName string          // see LearnName
-	signedIn    bool
-	login       login
-	ownNode     transport.LocalAccess // of --data-dir
+	flags       *pflag.FlagSet        // the global ones
+	typed       map[string]bool       // the flags on the command line
+	impliedName string                // the name that the credential stands for; see LearnName
+	signedIn    bool                  // SignIn or SignInAsLocalNode has run
+	login       login                 // what the command has taken from a profile
+	ownNode     transport.LocalAccess // how to call the node of --data-dir
 
 	// dataDirFlag is the --data-dir that signs in. Commands such as serve have a different flag with the same name.
 	dataDirFlag *pflag.Flag
 
-	given func(flag string) bool // tells whether the running command was given a flag
+	given func(flag string) bool // tells whether a flag of the running command is set, on the command line or by its variable
 }
 
 // envNote marks a flag that a variable can set; the value is the variable's name.
@@ -85,7 +85,8 @@ func VariableOf(f *pflag.Flag) string {
 // Declare adds the flags every command has.
 func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.SortFlags = false // help lists the everyday ones first
-	g.flags, g.typed = fs, map[string]bool{}
+	g.flags = fs
+	g.typed = map[string]bool{}
 	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"}, "the gRPC addresses of nodes; with several, commands survive the loss of one")
 	fs.StringVar(&g.Profile, "profile", "", "use this saved login, or none (default: the current one, which raftboard login sets)")
 	fs.StringVarP(&g.Board, "board", "b", "default", "the name of the board to work on")
@@ -130,7 +131,7 @@ func readEnv(fs *pflag.FlagSet) error {
 		if err != nil || !isSet || flagWins {
 			return
 		}
-		// The user did not choose this name: a parent command took it from its credential. It must not be sent to the nodes.
+		// Skip a name that a parent command has taken from its credential. The user did not choose it, so it must not go to the nodes.
 		if f.Name == "as" && value == Getenv(impliedNameVariable) {
 			return
 		}

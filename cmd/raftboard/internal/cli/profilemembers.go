@@ -11,23 +11,25 @@ import (
 // fail the command. Close waits for its first update.
 func (rem *Remote) followMembers(ctx context.Context) {
 	login := rem.g.login
-	if !login.endpoints || !login.token || !login.profile.FollowMembers {
+	usesProfile := login.endpoints && login.token // both the endpoints and the token come from the profile
+	if !usesProfile || !login.profile.FollowMembers {
 		return
 	}
-	cluster, ended := rem.Conn.Cluster(), make(chan struct{})
+	cluster := rem.Conn.Cluster()
 	saver := profile.NewAddressSaver(*login.profile, func(ctx context.Context, local bool) ([]string, error) {
 		members, err := cluster.Membership(ctx, local)
 		return members.Endpoints, err
 	}, cluster.HTTPURLs)
 	rem.saver.Store(saver)
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	ended := make(chan struct{})
 	rem.stopFollowing = func() {
 		stop()
 		<-ended
 	}
 	go func() {
 		defer close(ended)
-		saver.Save(ctx)
+		saver.Save(ctx) // stop does not end ctx, so the first update runs to its end
 		saver.Run(running)
 	}()
 }

@@ -32,11 +32,12 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 			if err != nil {
 				return err
 			}
-			// The existing certificate stays if it has more than half of --ttl left and covers every host. Names fails for a host that
-			// it lacks.
-			if files, err := certs.OpenNode(paths); err == nil && time.Until(files.Expires()) > r.TTL/2 &&
-				!slices.ContainsFunc(r.Hosts, func(host string) bool { return files.Names(host) != nil }) {
-				return a.showCertificates(paths.Cert)
+			// The existing certificate stays if it has more than half of --ttl left and covers every host.
+			if files, err := certs.OpenNode(paths); err == nil && time.Until(files.Expires()) > r.TTL/2 {
+				lacksHost := func(host string) bool { return files.Names(host) != nil }
+				if !slices.ContainsFunc(r.Hosts, lacksHost) {
+					return a.showCertificates(paths.Cert)
+				}
 			}
 			pair, err := authority.Issue(r)
 			if errors.Is(err, certs.ErrNameOfAuthority) {
@@ -46,7 +47,8 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 				return err
 			}
 			a.warnOfLongLife(r)
-			return a.keepPair(pair, out, r.Name, true)
+			const replace = true
+			return a.keepPair(pair, out, r.Name, replace)
 		}})
 	c.Flags().StringVar(&ca, "ca", ".", "keep the authority in this directory, which nodes should not see")
 	c.Flags().StringVar(&out, "out", ".", "write the nodes' three files to this directory")
@@ -61,11 +63,13 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 func ensureAuthority(caFile, bundle string) (*certs.Authority, error) {
 	dir := filepath.Dir(caFile)
 	authority, err := certs.OpenAuthority(dir)
+	lacksAuthority := errors.Is(err, fs.ErrNotExist)
 	trusted, bundleErr := certs.Read(bundle)
 	if errors.Is(bundleErr, fs.ErrNotExist) {
-		if errors.Is(err, fs.ErrNotExist) {
+		if lacksAuthority {
 			if authority, err = certs.NewAuthority("raftboard"); err == nil {
-				_, err = authority.Write(dir, certs.AuthorityName, false)
+				const replace = false
+				_, err = authority.Write(dir, certs.AuthorityName, replace)
 			}
 		}
 		if err != nil {
@@ -75,7 +79,7 @@ func ensureAuthority(caFile, bundle string) (*certs.Authority, error) {
 	}
 	own, ownErr := certs.Read(caFile)
 	trustsAnother := bundleErr == nil && ownErr == nil && !slices.ContainsFunc(trusted, own[0].Equal)
-	if errors.Is(err, fs.ErrNotExist) || trustsAnother {
+	if lacksAuthority || trustsAnother {
 		return nil, exitcode.Usagef("restore that authority, or delete "+bundle+" and give every client the new one",
 			"%s trusts an authority that is not in %s", bundle, dir)
 	}

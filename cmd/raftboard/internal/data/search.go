@@ -24,7 +24,8 @@ and shared file. Invalidated and superseded records are marked, and come last.`,
 raftboard search 'why is there a deadlock?' --in findings/ --limit 3`,
 		Args: cobra.MinimumNArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			q.Text, q.Pattern = strings.ToValidUTF8(strings.Join(args, " "), " "), cli.AsPattern(q.Pattern)
+			q.Text = strings.ToValidUTF8(strings.Join(args, " "), " ")
+			q.Pattern = cli.AsPattern(q.Pattern)
 			found, read, err := b.Find(ctx, q, a.remote.Reading())
 			if err != nil {
 				return cli.Refused(err)
@@ -42,7 +43,8 @@ func (a *app) printHits(q *wirepb.FindQuery, found *wirepb.FindAnswer, rev uint6
 	view := render.View{Object: render.From(jsonform.Hits(rev, found)), Lines: []render.Object{}, Names: []string{}}
 	var lines []string
 	for _, hit := range found.GetHits() {
-		view.Lines, view.Names = append(view.Lines, render.From(jsonform.Hit(hit))), append(view.Names, hit.Ref)
+		view.Lines = append(view.Lines, render.From(jsonform.Hit(hit)))
+		view.Names = append(view.Names, hit.Ref)
 		lines = append(lines, render.Safe(hitHeading(hit)), "  "+render.Safe(hit.Snippet))
 	}
 	view.Text = strings.Join(lines, "\n")
@@ -50,7 +52,7 @@ func (a *app) printHits(q *wirepb.FindQuery, found *wirepb.FindAnswer, rev uint6
 		return err
 	}
 	switch shown := uint64(q.Offset) + uint64(len(view.Names)); {
-	case a.console.Out.Machine():
+	case a.console.Out.Machine(): // output for programs gets none of these notes
 	case found.GetTotal() == 0:
 		a.console.Warn("no record has any of these words (%d searched)", found.GetSearched())
 	case len(view.Names) == 0:

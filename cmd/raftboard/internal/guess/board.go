@@ -47,7 +47,8 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	name, isPrefix := strings.CutSuffix(l.args[0], "*")
 	isWord := name != "" && !strings.ContainsAny(name, "/:*")
 	if isWord && isPrefix && l.is("list") {
-		l.args[0], l.changed = name+"*/**", true
+		l.args[0] = name + "*/**"
+		l.changed = true
 		l.note("* stops at a slash, and ** does not")
 	}
 	ctx, cancel := context.WithTimeout(ctx, mend.Patience)
@@ -55,22 +56,25 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	defer remote.Close()
 	b, _ := remote.Board(ctx) // without a node, the form of the line is still worth correcting
 	call := mend.Call{Verb: verb, Key: l.args[0], HasVersion: l.has("if-version") || l.is("mutate")}
-	fix, cleared := mend.Of(ctx, b, call)
-	if l.lead == "" && l.is("claim", "why", "logs", "watch") {
+	fix, fixWorks := mend.Of(ctx, b, call)
+	argIsPlain := l.lead == "" // the first argument is not the value of --to or --next
+	if argIsPlain && l.is("claim", "why", "logs", "watch") {
 		l.widen(fix.Key)
 		return
 	}
-	if !cleared || !l.takes(call, fix) {
+	if !fixWorks || !l.takes(call, fix) {
 		l.cmd = nil
 		return
 	}
 	l.Notes = append(l.Notes, fix.Notes...)
 	l.apply(call, fix)
-	if fix.Pattern != "" {
-		l.first, l.changed = con.Hint("{board-settings $namespace}", fix.Pattern+":mode="+fix.Mode), true
+	if fix.Pattern != "" { // the board lacks the namespace, so a command that adds it must run first
+		l.first = con.Hint("{board-settings $namespace}", fix.Pattern+":mode="+fix.Mode)
+		l.changed = true
 	}
 	readsInput := l.is("set", "append", "post") && slices.Contains(l.Words(), userfile.Standard)
-	if l.changed && readsInput && l.feed == nil {
+	bringsOwnInput := l.feed != nil // the suggested line pipes the input in
+	if l.changed && readsInput && !bringsOwnInput {
 		l.note("give " + l.verb() + " the same standard input again")
 	}
 }
@@ -87,7 +91,8 @@ func (l *Line) widenFlags(err error) {
 		isBare := name != "" && !strings.ContainsAny(name, "/*")
 		wasRefused := name == undeclared && slices.Contains([]string{"post after", "trigger add on"}, l.verb()+" "+o.name)
 		if isBare && (wasRefused || o.name == "in") {
-			o.words[1], l.changed = name+"/**", true
+			o.words[1] = name + "/**"
+			l.changed = true
 		}
 	}
 }
@@ -103,7 +108,8 @@ func (l *Line) widen(pattern string) {
 	l.args[0] = pattern
 	switch {
 	case l.is("claim"):
-		l.lead, l.changed = "--next", true
+		l.lead = "--next"
+		l.changed = true
 	case l.is("why", "logs"):
 		l.note(l.verb() + " takes the key of one item, and the line below lists the keys")
 		l.cmd, _ = findCommand(l.cmd.Root(), []string{"claims"})
@@ -127,6 +133,7 @@ func (l *Line) takes(call mend.Call, fix mend.Fix) bool {
 	return true
 }
 
+// apply rewrites the line so that it makes the corrected call, fix, instead of call.
 func (l *Line) apply(call mend.Call, fix mend.Fix) {
 	l.args[0] = fix.Key
 	sameKey := fix.Key == call.Key || fix.Key == cli.AsPattern(call.Key) && call.Verb == mend.List
@@ -160,6 +167,7 @@ func (l *Line) mendValue(con *cli.Console, refused error) bool {
 		return true
 	}
 	if len(l.args) > 1 && given != userfile.Standard && !strings.HasPrefix(given, "@") {
+		// The value is on the command line, so check it here. The line may have been refused for another reason.
 		refused = userfile.Value{Field: "value", Argument: true, TextFlag: true}.Check([]byte(given))
 	}
 	invalid, prose := userfile.RefusesValue(refused)

@@ -20,8 +20,8 @@ import (
 
 func (a *app) retryCommand() *cobra.Command {
 	var opts client.RetryOptions
-	var kept []*wirepb.WhyRow
-	var failure string
+	var kept []*wirepb.WhyRow // the failed waits that a retried job will remember
+	var failure string        // the id that --failure gives
 	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
 		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
 and the earlier result of an item that was done. --status delayed ends the items' delays.
@@ -40,6 +40,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
 				if pattern := items.Pattern; failure != "" {
 					var err error
+					// Narrow the selection to the keys of the items with that failure.
 					if items, err = failedWith(ctx, b, items, failure); err != nil || len(items.Keys) == 0 {
 						return client.Steered{}, cmp.Or(err, cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no item of "+pattern+" has the failure "+failure,
 							a.console.Hint("{failures $pattern} shows the groups", pattern)))
@@ -129,7 +130,8 @@ func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
 // retryOneByOne returns the commands that replace retry on a cluster below feature level 3, which has only
 // unpark and reopen. It returns "" if there are none.
 func (a *app) retryOneByOne(s selection) string {
-	isParked, isDone := len(s.Statuses) == 0 || slices.Equal(s.Statuses, statuses{parked}), slices.Equal(s.Statuses, statuses{done})
+	isParked := len(s.Statuses) == 0 || slices.Equal(s.Statuses, statuses{parked})
+	isDone := slices.Equal(s.Statuses, statuses{done})
 	switch {
 	case s.DryRun:
 	case isParked && s.isKey():

@@ -63,7 +63,8 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesChildForGood(refused.Result) {
 			job.OwnStepDir().NoteRefusedChild(job.RefusedChild{Reason: reasonFor(err), Status: int(exitcode.From(refused))})
 		}
-		// The job may be about to wait for the items of such a post. That wait must know if the post has failed.
+		// The job may be about to wait for the items of a post that prints their keys, or that has --child or --ask. That wait
+		// must know if the post has failed.
 		if printsKeys || hasFlag(args, "--child") || hasFlag(args, "--ask") {
 			if unnoted := job.OwnStepDir().NotePost(args, reasonFor(err)); unnoted != nil {
 				console.WarnOfLoss("warning: a wait of this job will not know that this post has failed: %v", unnoted)
@@ -76,6 +77,7 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 	}
 }
 
+// hasFlag tells whether an argument before "--" begins with prefix. So "--wait" also finds --wait-for.
 func hasFlag(args []string, prefix string) bool {
 	if dash := slices.Index(args, "--"); dash >= 0 {
 		args = args[:dash]
@@ -100,6 +102,7 @@ func workerReadsNotes() bool {
 	return countFileOf(held.Ref()).Read().Followed
 }
 
+// workerReadsBoard tells whether this job's worker polls the board to see whether a wait has ended the attempt.
 func workerReadsBoard() bool {
 	handle := cli.Getenv(endsJobVariable)
 	return handle != "" && handle == cli.Getenv("RAFTBOARD_LEASE")

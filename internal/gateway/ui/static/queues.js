@@ -35,14 +35,17 @@ async function loadQueues(get, session) {
     (scope ? await countsOfScope(get, scope) : counts.queues).map((counts) => [counts.pattern, { pattern: counts.pattern, counts }]),
   );
   for (const rule of rules) rows.set(rule.pattern, { pattern: rule.pattern, counts: rule.counts ?? { pattern: rule.pattern }, rule });
-  for (const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()]; patterns.length; ) {
+  // A token with a scope gets only the forecast for that scope. Each request takes its patterns out of this list.
+  const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()];
+  while (patterns.length) {
     /** @type {Answer<"getForecast">} */
     const { queues } = await get("forecast", { pattern: patterns.splice(0, FORECASTS_AT_ONCE) });
     for (const forecast of queues) {
-      const [row, cause] = [rows.get(forecast.pattern), rows.get(forecast.rule ?? "")];
+      const row = rows.get(forecast.pattern);
       if (!row) continue;
       // The queue is only partly paused if the rule that pauses it covers fewer items than the queue has.
-      const partly = forecast.unknown === "paused" && cause && itemCount(cause.counts) < itemCount(row.counts);
+      const ruleRow = rows.get(forecast.rule ?? "");
+      const partly = forecast.unknown === "paused" && ruleRow && itemCount(ruleRow.counts) < itemCount(row.counts);
       row.forecast = partly ? { ...forecast, unknown: "partly paused" } : forecast;
     }
   }
