@@ -45,8 +45,10 @@ func ProfileConfig(name string) (Config, error) {
 		return Config{}, fmt.Errorf("client: the profile %s: %w", name, err)
 	}
 	cfg := DefaultConfig()
-	cfg.Endpoints, cfg.login = slices.Clone(p.Endpoints), &p
-	if cfg.TLS, err = p.FollowTLS(files.Fresh("")); err == nil {
+	cfg.Endpoints = slices.Clone(p.Endpoints)
+	cfg.login = &p
+	const anyHost = ""
+	if cfg.TLS, err = p.FollowTLS(files.Fresh(anyHost)); err == nil {
 		cfg.TokenFunc, err = p.FollowToken()
 	}
 	if err != nil {
@@ -94,7 +96,8 @@ func (cl *Cluster) Membership(ctx context.Context, local bool) (Membership, erro
 	var members *wirepb.MembersResponse
 	var err error
 	if local {
-		members, err = ask(ctx, cl.c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
+		const repeatIfUnanswered = true
+		members, err = ask(ctx, cl.c, repeatIfUnanswered, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
 			return s.Members(ctx, &wirepb.MembersRequest{})
 		})
 	} else {

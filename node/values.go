@@ -19,14 +19,14 @@ const (
 	valuesFileName = "values"
 	trimValuesEach = 2 * time.Second
 
-	// An idle process collects garbage every two minutes. It does not wait for that if the boards have shrunk by so many
-	// bytes, and by this fraction of their size.
+	// An idle process collects garbage only every two minutes. The node starts a collection itself if the boards have shrunk by
+	// more than largeShrinkBytes, and also by more than 1/largeShrinkShare of their size.
 	largeShrinkBytes = 8 << 20
 	largeShrinkShare = 16
 	// The first collection finds the unused Views, and the second the values that only those showed.
 	collectionsToFree = 2
 	// A snapshot that began before the shrink holds the values until it is written, so collections are repeated. A look is one
-	// tick of trimValuesLoop. After a shrink, it goes on for looksAfterShrink looks, and may collect at every looksPerRepeat-th.
+	// tick of trimValuesLoop. For looksAfterShrink looks after a shrink, the loop may collect once every looksPerRepeat looks.
 	looksAfterShrink, looksPerRepeat = 60, 3
 )
 
@@ -61,14 +61,15 @@ func (n *Node) trimValuesLoop() {
 	every := time.NewTicker(trimValuesEach)
 	defer every.Stop()
 	var shrinking shrinkWatch
-	for storedLog := n.raft.LastIndex(); ; {
+	lastIndexAtStart := n.raft.LastIndex()
+	for {
 		select {
 		case <-n.stop:
 			return
 		case <-every.C:
 		}
-		if n.fsm.Applied() < min(storedLog, n.raft.LastIndex()) {
-			continue // the replay may need all blocks that the file had
+		if n.fsm.Applied() < min(lastIndexAtStart, n.raft.LastIndex()) {
+			continue // the node is still replaying its log, which may need all blocks that the file had
 		}
 		n.fsm.ForgetReplaced()
 		stored := uint64(store.Used())

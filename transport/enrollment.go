@@ -175,20 +175,21 @@ func (c *Config) needsOwnAddress() bool {
 	return grpcNeedsOne || raftNeedsOne
 }
 
-// orOwnAddress returns the address to advertise for a port. That is told, unless told is empty and the port listens on all
-// interfaces. Then it is the host own with port 0, which stands for the port that the node really listens on.
-func orOwnAddress(told, listen, own string) string {
-	if told == "" && wire.Wildcard(listen) {
-		return net.JoinHostPort(own, "0")
+// orOwnAddress returns the address to advertise for a port, which is normally the configured one. If none is configured and
+// the port listens on all interfaces, it returns ownHost with port 0. The 0 stands for the port that the node really listens on.
+func orOwnAddress(configured, listen, ownHost string) string {
+	if configured == "" && wire.Wildcard(listen) {
+		return net.JoinHostPort(ownHost, "0")
 	}
-	return told
+	return configured
 }
 
 func (s *Server) advertiseOwnAddress(ctx context.Context, record enroll.Record) {
 	cfg := &s.cfg
 	own := enroll.ChooseAddress(ctx, record.Address, record.Members)
 	cfg.Logger.Info("other nodes and clients will reach this node at "+own, "hint", "--advertise HOST names another address")
-	cfg.AdvertiseGRPC, cfg.AdvertiseRaft = orOwnAddress(cfg.AdvertiseGRPC, cfg.GRPCAddr, own), orOwnAddress(cfg.AdvertiseRaft, cfg.RaftAddr, own)
+	cfg.AdvertiseGRPC = orOwnAddress(cfg.AdvertiseGRPC, cfg.GRPCAddr, own)
+	cfg.AdvertiseRaft = orOwnAddress(cfg.AdvertiseRaft, cfg.RaftAddr, own)
 	if own == record.Address {
 		return
 	}
@@ -244,7 +245,8 @@ func (s *Server) assembleEnrollment(cluster *grpcapi.ClusterFace, callers *auth.
 	}
 	face := &grpcapi.EnrollmentFace{Cluster: cluster, Auth: callers, Files: s.wire.Files}
 	if s.renewer != nil {
-		face.Authority, s.monitor.AdmitsNodes = s.renewer.Store.Authority, true
+		face.Authority = s.renewer.Store.Authority
+		s.monitor.AdmitsNodes = true
 		s.monitor.CertTTL = s.renewer.TTL
 	}
 	wirepb.RegisterEnrollmentServer(s.grpcServer, face)
@@ -252,10 +254,12 @@ func (s *Server) assembleEnrollment(cluster *grpcapi.ClusterFace, callers *auth.
 
 func (s *Server) issueCertificate() error {
 	cfg, store := &s.cfg, enroll.Store(s.cfg.DataDir)
-	hosts, allInterfaces := slices.Concat(cfg.Enrollment.CertHosts, cfg.httpHosts()), false
+	hosts := slices.Concat(cfg.Enrollment.CertHosts, cfg.httpHosts())
+	allInterfaces := false
 	for _, addr := range []string{cfg.GRPCAddr, cfg.RaftAddr, cfg.HTTPAddr, cfg.AdvertiseRaft} {
 		host, _, _ := net.SplitHostPort(addr)
-		hosts, allInterfaces = append(hosts, host), allInterfaces || wire.Wildcard(addr)
+		hosts = append(hosts, host)
+		allInterfaces = allInterfaces || wire.Wildcard(addr)
 	}
 	s.renewer = &enroll.Renewer{Store: store, Name: s.dir.Identity().NodeName, Hosts: enroll.CertificateHosts(hosts, allInterfaces),
 		TTL: cmp.Or(cfg.Enrollment.CertTTL, DefaultCertTTL), Logger: cfg.Logger.Named("tls")}

@@ -55,11 +55,13 @@ func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error
 func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, error) {
 	key, number, _ := strings.Cut(keyOrRef, "@")
 	version, err := strconv.ParseUint(number, 10, 63)
-	if err != nil {
+	if err != nil { // there is no version, so this is a plain key
 		got, _, err := b.board.Get(ctx, keyOrRef, client.ReadOptions{})
 		return got, err
 	}
-	got, _, err := b.board.History(ctx, key, 1, version+1, client.ReadOptions{})
+	const limit = 1
+	beforeVersion := version + 1
+	got, _, err := b.board.History(ctx, key, limit, beforeVersion, client.ReadOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +78,8 @@ func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, 
 // Mutate stores and returns what fn makes of a key's value. For a key without a value, fn gets the zero T.
 // The callers of one process take turns. If somebody else writes in between, it calls fn again, up to three times,
 // and then returns client.ErrConflict. If many processes change the key, call Mutate inside [WithLock].
-// It refuses a value with a field that T lacks, because the write would drop that field. A number in an any is a json.Number.
+// It refuses a value with a field that T lacks, because the write would drop that field.
+// Where T has the type any, a number is decoded as a json.Number.
 func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, error)) (stored T, err error) {
 	var next T
 	_, err = b.board.Mutate(ctx, key, func(entry *boardpb.Entry) (_ []byte, err error) {

@@ -20,26 +20,29 @@ func LastCallWallMs(now interface {
 
 // markGone is called after the loop l has ended. It marks the loop's member as gone if the member has no active loop left.
 //
-// lost says that the loop was not closed in order. Only then does it set GoneRev, which tells the agents that wait, because
-// single commands open and close loops all the time. The subagents of a lost member may still have loops. Those that only
-// wait do not keep the member present, and their waits end.
+// lost says that the loop was not closed in order. Only a lost member gets a GoneRev, which notifies the agents that wait for
+// news. An orderly close is no news, because single commands open and close loops all the time.
+//
+// The subagents of a lost member may still have loops. A loop that only waits does not keep the member present, and its
+// wait ends.
 func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	m := x.Member(l.Principal)
 	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) {
 		return
 	}
 	var waits []*boardpb.Wait
-	var waiting map[string]bool
+	var idleLoops map[string]bool // the loops that only wait, and so do not count as being at work
 	if lost {
-		waits, waiting = orphanedWaits(x, m.Name)
+		waits, idleLoops = orphanedWaits(x, m.Name)
 	}
-	if x.AtWork(waiting)(m.Name) {
+	if x.AtWork(idleLoops)(m.Name) {
 		return
 	}
 	m = state.CloneMember(m)
 	m.Gone = true
 	if lost {
-		m.GoneRev, m.SeenWallMs = x.Rev(), max(m.SeenWallMs, LastCallWallMs(x, l))
+		m.GoneRev = x.Rev()
+		m.SeenWallMs = max(m.SeenWallMs, LastCallWallMs(x, l))
 	} else {
 		m.SeenWallMs = x.Wall()
 	}
@@ -55,7 +58,8 @@ func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 // active loops that they are nested in, which all just wait.
 func orphanedWaits(x *state.Txn, member string) (waits []*boardpb.Wait, blocked map[string]bool) {
 	blocked = map[string]bool{}
-	for _, w := range x.WaitsOf("") {
+	const allLoops = ""
+	for _, w := range x.WaitsOf(allLoops) {
 		if cmp.Or(w.ActingFor, w.Principal) != member || !Orphaned(x, w.Loop) {
 			continue
 		}

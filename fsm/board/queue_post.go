@@ -50,9 +50,11 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	progress := progressOf(x, o.Backlog)
 	progress.replaces = replacesList(x, o)
 	var waiting []string // the posted items that wait for others
+	const onBoard = true // progress records the row as posted, and not as skipped
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
-		exists, row := itemExists(x, item.Key), o.Backlog.GetOffset()+uint64(i)
+		exists := itemExists(x, item.Key)
+		row := o.Backlog.GetOffset() + uint64(i)
 		// taken says that an earlier command has already posted this row of a long list (o.Backlog). That does not count for
 		// the children of a job, because another job may have posted the same list.
 		taken := progress.took(x, row, item.Key) && !o.Children
@@ -63,7 +65,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		case isPostedAgain(x, o, item), o.Children && exists && mayAdopt(x, o, item):
 			out.Key, out.Version = item.Key, l.GetPostedVersion()
 			tally.Existing++
-			progress.mark(row, true)
+			progress.mark(row, onBoard)
 			continue
 		// The key of a child is in use. If the job posted that item before it started afresh, the item runs again. Otherwise
 		// the post is refused.
@@ -72,7 +74,8 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 				waiting = append(waiting, item.Key)
 			}
 			r = postTakenChild(x, x.Lease(o.Fence.Key), item)
-			progress.mark(row, true)
+			progress.mark(row, onBoard)
+		// The item exists, but the board no longer has its input. Posting it again may restore that input.
 		case lostInput(x, l):
 			if r = restoreInput(x, item); r.Outcome == boardpb.Outcome_OUTCOME_OK {
 				tally.Restored++
@@ -94,7 +97,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			r = existsAlready(x, item.Key)
 		default:
 			r = postItem(x, item, progress.expectedDependents(x, item, row))
-			progress.mark(row, true)
+			progress.mark(row, onBoard)
 			if len(item.Needs)+len(item.After) > 0 {
 				waiting = append(waiting, item.Key)
 			}
@@ -145,8 +148,10 @@ func refusePostedCycle(x *state.Txn, o *boardpb.Enqueue, posted []string) *board
 
 // keepExisting leaves the i-th item of an Enqueue as the board has it, and counts it.
 func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgress, tally *boardpb.Tally) {
-	l, row := x.Lease(item.Key), progress.part.GetOffset()+uint64(i)
-	input, taken := inputOf(x, l), progress.took(x, row, item.Key)
+	l := x.Lease(item.Key)
+	row := progress.part.GetOffset() + uint64(i)
+	input := inputOf(x, l)
+	taken := progress.took(x, row, item.Key) // an earlier command has posted this row
 	// A key that was claimed by name and finished, without being posted, has no input to compare. It still keeps the item from
 	// being posted, so it counts as different.
 	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
@@ -160,7 +165,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	}
 	// From feature level 3 on, a row whose key holds a different item is recorded as skipped, so that it can be posted later.
 	onBoard := !different || !x.AtLevel(state.Level3)
-	if row >= progress.sent {
+	if row >= progress.sent { // no earlier command has sent this row
 		expectDependents(x, item, progress.replaces)
 	}
 	if onBoard && !taken {
@@ -339,6 +344,8 @@ func level3Counts(t *boardpb.Tally) []*uint64 {
 	return []*uint64{&t.Restored, &t.Changed, &t.Dependents, &t.Held, &t.Forbidden, &t.Skipped}
 }
 
+// recallTally rebuilds the tally of a stored answer for a retry. k.Numbers has the order of tallyFields. For an empty tally,
+// tallyFields leaves out the counts of level 3, so they are appended here.
 func recallTally(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if k.Outcome == boardpb.Outcome_OUTCOME_OK {
 		r.Tally = &boardpb.Tally{}

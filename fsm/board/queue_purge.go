@@ -34,12 +34,15 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
 	isFirstRealStep := !o.DryRun && o.After == ""
-	// An item that comes after a pattern waits until some item has matched it, and removed items normally count as matches.
-	// EndRun stops that for the purged items, so that they do not let the next run of a pipeline start early.
+	// An item that is posted to run after a pattern waits until at least one item has matched that pattern. Removed items
+	// normally still count as matches. EndRun makes the purged items stop counting, so that the next run of a pipeline does not
+	// start early.
 	if isFirstRealStep && (o.State == done || o.Cancelled) {
-		x.EndRun(pattern, x.Wall()-o.OlderThanMs, o.State == done)
+		alsoDone := o.State == done
+		x.EndRun(pattern, x.Wall()-o.OlderThanMs, alsoDone)
 	}
-	scanned, perStep := 0, uint64(cmp.Or(x.Budget().StepItems, state.PurgePerStep))
+	perStep := uint64(cmp.Or(x.Budget().StepItems, state.PurgePerStep))
+	scanned := 0
 	walk(start(pattern, o.After), func(key string) bool {
 		if !strings.HasPrefix(key, pattern.Prefix()) {
 			return false
@@ -69,7 +72,7 @@ func RemoveExpired(x *state.Txn) {
 	}
 	p := purger{x: x, byRetention: true, tally: &boardpb.Tally{}}
 	for _, key := range x.Expired(state.ExpiredPerStep) {
-		// An expired item is "spared", which means kept for now, while an item that comes after it waits for its files.
+		// Remove the item unless it is "spared": kept for now, because an item that comes after it waits for its files.
 		if !x.SpareExpired(x.Lease(key)) {
 			p.removeItem(x.Lease(key), x.Space(key).KeepResults)
 		}
@@ -132,7 +135,8 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	otherState := p.x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		itemState, cancelled := done, false
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
-			itemState, cancelled, needed = l.State, l.Cancelled, needed || p.isNeeded(l)
+			itemState, cancelled = l.State, l.Cancelled
+			needed = needed || p.isNeeded(l)
 		}
 		return itemState != o.State || cancelled != o.Cancelled
 	})

@@ -38,11 +38,12 @@ func expireWait(x *state.Txn, id string) {
 		if w.Next != nil {
 			p, _ := state.ParsePattern(w.Next.Pattern)
 			spaces, _ := leasedSpaces(x.Schema(), p)
-			r = nothing(x, p, spaces, 0)
+			r = nothing(x, p, spaces, 0) // the answer that there is nothing to claim; 0 says that no search is left to continue
 		} else if r = inTheWay(x, w.Claim); r == nil {
 			serveAtDeadline(x, w)
 			return
 		}
+		// The answer becomes a timeout. From feature level 3 on, a refusal with an error code stays as it is.
 		if r.Code == boardpb.Code_CODE_UNSPECIFIED || !x.AtLevel(state.Level3) {
 			r.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
 		}
@@ -62,8 +63,9 @@ func serveAtDeadline(x *state.Txn, w *boardpb.Wait) {
 	for _, key := range keys {
 		endDelay(x, key) // the key's delay may be over too, with its deadline not yet handled
 	}
-	if !slices.ContainsFunc(keys, func(key string) bool { return x.Lease(key).Status() != x.LeaseBefore(key).Status() }) {
-		attempt(x, w, "")
+	hasJustChanged := func(key string) bool { return x.Lease(key).Status() != x.LeaseBefore(key).Status() }
+	if !slices.ContainsFunc(keys, hasJustChanged) {
+		attempt(x, w, "") // only a claim by pattern needs to be told a key
 	}
 }
 

@@ -70,8 +70,10 @@ type server struct {
 // serve goes through the claims that wait for one key, by name or by pattern, the oldest first. It returns false if the commit
 // reaches its limit of grants before that is done.
 func (s *server) serve(key string) (finished bool) {
-	x, named := s.x, s.x.WaitsNaming(key)
+	x := s.x
+	named := x.WaitsNaming(key) // the claims by name that are still to be tried
 	for {
+		// w is the claim to try next. It starts as the oldest claim by pattern, whoever has made it.
 		w := s.patterns.First(key, "")
 		if w == nil && len(named) == 0 {
 			return true
@@ -81,8 +83,8 @@ func (s *server) serve(key string) (finished bool) {
 		if leaseinfo.Audience(l) != "" && !planted.Bug("M50") {
 			w = s.patterns.First(key, leaseinfo.Audience(l))
 		}
-		// If not even that audience may claim the item now, a wait by pattern can get it only in order to store work that is
-		// already finished, which a spent budget does not prevent.
+		// If not even that audience may claim the item now, no ordinary claim by pattern gets it. There is one exception: despite
+		// a spent budget, a worker may get the item in order to store work that is already finished.
 		if anyClaimant, _ := leaseinfo.CutDiskLimits(leaseinfo.Audience(l)); !x.Claimable(l, anyClaimant) {
 			w = waitToFinish(x, l)
 		}
@@ -93,8 +95,11 @@ func (s *server) serve(key string) (finished bool) {
 		if len(named) > 0 && (w == nil || named[0].Number < w.Number) {
 			w, named = named[0], named[1:]
 		}
-		if w == nil || s.grants == state.GrantsPerCommit {
-			return w == nil
+		if w == nil {
+			return true
+		}
+		if s.grants == state.GrantsPerCommit {
+			return false
 		}
 		if attempt(x, w, key) {
 			s.grants++

@@ -124,7 +124,8 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 		g := groups[id]
 		t.fill(g.ExampleReason, g.ExampleKey)
 		g.ID, g.Reason = groupID(id), t.String()
-		out.Groups, out.Others = append(out.Groups, g), out.Others-g.Count
+		out.Groups = append(out.Groups, g)
+		out.Others -= g.Count
 	}
 	return out, nil
 }
@@ -143,7 +144,8 @@ func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(
 		if l.Status() == parked {
 			isParked = 1
 		}
-		out.Total, out.Parked = out.Total+1, out.Parked+isParked
+		out.Total++
+		out.Parked += isParked
 		t.fill(f.reason, l.Key)
 		id := t.id()
 		g := groups[id]
@@ -156,7 +158,8 @@ func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(
 			g = &FailureGroup{}
 			groups[id] = g
 		}
-		g.Count, g.Parked = g.Count+1, g.Parked+isParked
+		g.Count++
+		g.Parked += isParked
 		if g.ExampleKey == "" || f.wallMs > g.NewestWallMs {
 			g.ExampleKey, g.ExampleReason, g.NewestWallMs = l.Key, f.reason, f.wallMs
 		}

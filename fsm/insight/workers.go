@@ -27,7 +27,7 @@ type Worker struct {
 	Name                        string
 	Held, Waiting, Done, Failed uint64
 	PerSecond                   float64
-	LastSeenWallMs              int64 // 0 if the window has no act of its own, as when its leases only expired
+	LastSeenWallMs              int64 // 0 if the worker itself did nothing in the window, as when its leases only expired
 	LastError                   *WorkerError
 
 	firstWallMs int64 // of its oldest event
@@ -87,6 +87,7 @@ func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, now
 		}
 		return true
 	})
+	// Keep the workers that were seen most recently, and then order those by name.
 	rows := slices.SortedFunc(maps.Values(all), func(a, b *Worker) int {
 		return cmp.Or(cmp.Compare(b.LastSeenWallMs, a.LastSeenWallMs), strings.Compare(a.Name, b.Name))
 	})

@@ -86,6 +86,8 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 	}
 }
 
+// followItem enters an item into the counts and indexes that follow its state, such as those of its queue and its queue's rules.
+// With sign -1 it takes the item out.
 func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	in := b.sectionOf(l.Key, leaseinfo.Audience(l))
 	for _, r := range in.rules {
@@ -142,20 +144,37 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	}
 	switch {
 	case !l.Posted:
-		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
-		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
-		l.LostNeed, l.ExpectedBy, l.HasAttachments, l.Lineage, l.Rounds = 0, nil, false, nil, nil
-		l.FinishedOn, l.FirstAssignee, l.ChildOf, l.Question = "", "", 0, false
+		clearItemFields(l)
 		x.noteRemoval(old)
 		x.noteLost(old)
 		x.endRunsOf(old)
 	case !old.GetPosted() && x.AtLevel(Level2):
-		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
+		l.PostedVersion = x.Key(l.Key).NewestVersion()
+		l.PostedPos = x.takeQueuePos()
 		l.HasAttachments = x.HasAttachments() && x.Key(l.Key).Live() && x.Key(l.Key).newest().lists&listsFiles != 0
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // the reopening concerned an earlier, deleted item under this key
 		}
 	}
+}
+
+// clearItemFields clears the fields that a lease has only while its key is a posted item.
+func clearItemFields(l *boardpb.Lease) {
+	l.PostedVersion, l.PostedPos = 0, 0
+	l.Poster = ""
+	l.Priority = nil
+	l.DelayMs = 0
+	l.Needs, l.After = nil, nil
+	l.NeedsPos, l.LostNeed = 0, 0
+	l.ExpectedDependents, l.ExpectedBy = 0, nil
+	l.Assignee, l.FirstAssignee = "", ""
+	l.Question = false
+	l.ChildOf = 0
+	l.Lineage = nil
+	l.HasAttachments = false
+	l.Cancelled = false
+	l.Retried, l.Rounds = nil, nil
+	l.FinishedOn = ""
 }
 
 // forgetPast runs when an item is deleted or posted. It clears the earlier attempts, so that a new item does not inherit those at
@@ -165,7 +184,10 @@ func forgetPast(l *boardpb.Lease) {
 	if !l.Posted {
 		l.Previous, l.PartialRefs, l.PartialOmitted = nil, nil, 0
 	} else if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
-		l.Previous, l.Attempts, l.EarlierAttempts, l.FreeTMs, l.Reason, l.ResultRef = nil, 0, 0, 0, "", ""
+		l.Previous = nil
+		l.Attempts, l.EarlierAttempts = 0, 0
+		l.FreeTMs = 0
+		l.Reason, l.ResultRef = "", ""
 		l.EndedBy, l.EndedTMs, l.EndedWallMs = boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, 0
 	}
 }

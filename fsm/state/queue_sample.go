@@ -11,7 +11,8 @@ const sampledHead, sampledRest = 64, 32
 // item of each line. It leaves out the items at queue positions up to after.
 func (x *Txn) SampleClaimable(p Pattern, spaces []*Space, principal string, after uint64, each func(key string)) {
 	sample := func(s *section) {
-		if x.holdOf(s.rules, 1, 1).Why == "" {
+		const oneGrant, oneLease = 1, 1
+		if x.holdOf(s.rules, oneGrant, oneLease).Why == "" { // the section's rules would allow a claim
 			for i := range s.byPriority {
 				s.byPriority[i].sample(after, x.NextQueuePos(), each)
 			}
@@ -32,10 +33,10 @@ func (c *lineList) sample(after, end uint64, each func(key string)) {
 	}
 	for range sampledHead {
 		item := from(after + 1)
-		after = item.pos
-		if after == 0 {
+		if item.pos == 0 { // the line has ended
 			return
 		}
+		after = item.pos
 		each(item.key)
 	}
 	// rest is the distance from the last item that was taken to the last item of the line.

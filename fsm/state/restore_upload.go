@@ -91,7 +91,9 @@ func (x *Txn) RepeatsPart(o *boardpb.RestorePart) bool {
 func (x *Txn) AddPart(o *boardpb.RestorePart) error {
 	last, carry := x.Part(), x.b.carry()
 	p := &boardpb.RestorePart{Restore: o.Restore, Part: o.Part, Data: o.Data, Total: last.GetTotal() + uint64(len(o.Data)), TMs: x.T()}
-	if carry != nil || last == nil && x.AtLevel(Level4) { // an upload keeps the form that it began with
+	// An upload keeps the form that it began with. Only a compact upload has a carry.
+	beginsCompact := carry == nil && last == nil && x.AtLevel(Level4)
+	if carry != nil || beginsCompact {
 		rest, err := compactPart(p, last, carry.GetData())
 		if err != nil {
 			return err
@@ -111,31 +113,37 @@ func (x *Txn) AddPart(o *boardpb.RestorePart) error {
 // compactPart gives the part p its compact form. last is the part before it, and carried is the data of the carry. It returns the
 // data of the next carry.
 func compactPart(p, last *boardpb.RestorePart, carried []byte) (rest []byte, err error) {
-	sum, stream := sha256.Sum256(p.Data), slices.Concat(carried, p.Data)
-	p.DataSha256, p.BookkeepingBytes = sum[:], last.GetBookkeepingBytes()
+	sum := sha256.Sum256(p.Data)
+	p.DataSha256 = sum[:]
+	p.BookkeepingBytes = last.GetBookkeepingBytes()
 	var out []byte
-	before := firstRecord(carried)
-	for stream = stream[len(before):]; ; stream = stream[len(before):] {
+	before := firstRecord(carried)                         // the record that was stored last
+	stream := slices.Concat(carried, p.Data)[len(before):] // the bytes that are not stored yet
+	for {
 		if size, n := binary.Uvarint(stream); n < 0 || size > maxRecordBytes {
 			return nil, errLongRecord
 		}
-		record, from := firstRecord(stream), len(out)
+		record := firstRecord(stream)
 		if record == nil {
 			break
 		}
+		from := len(out)
 		kind, fields := contentsOf(record)
 		if kind == sharingRecord && len(record) >= compactFromBytes {
 			out = appendDifference(out, before, record, fields)
 		} else {
 			out = appendLiteral(out, record)
 		}
-		// A 0 ends the record, which becomes the previous one for the next round.
-		out, before = append(out, 0), record
+		out = append(out, 0) // a 0 ends the record
 		if kind != contentRecord {
 			p.BookkeepingBytes += uint64(len(out) - from)
 		}
+		before = record
+		stream = stream[len(record):]
 	}
-	p.Data, rest = bytes.Clone(out), slices.Concat(before, stream)
+	p.Data = bytes.Clone(out)
+	rest = slices.Concat(before, stream)
+	// The new carry replaces the old one, so the old one's bytes no longer count.
 	p.StoredBytes = last.GetStoredBytes() - uint64(len(carried)) + uint64(len(out)+len(rest))
 	return rest, nil
 }
@@ -204,10 +212,10 @@ func appendLiteral(out, text []byte) []byte {
 
 // appendDifference writes the pieces of a record. It refers to the record before for each run of fields that both have.
 func appendDifference(out, before, record []byte, fields span) []byte {
-	offsets := map[string]int{}
+	offsets := map[string]int{} // where the record before has each of its fields, by the field's bytes
 	_, earlier := contentsOf(before)
 	eachField(before, earlier, func(field span) { offsets[sharedString(before[field.from:field.to])] = field.from })
-	written := 0
+	written := 0 // the bytes of record that out already covers
 	eachField(record, fields, func(field span) {
 		if field.from < written {
 			return
@@ -216,6 +224,7 @@ func appendDifference(out, before, record []byte, fields span) []byte {
 		if !found {
 			return
 		}
+		// Extend the match over the following fields, for as long as the record before goes on with the same bytes.
 		end := field.to
 		for {
 			_, _, n := protowire.ConsumeField(record[end:fields.to])
@@ -225,7 +234,9 @@ func appendDifference(out, before, record []byte, fields span) []byte {
 			end += n
 		}
 		out = appendLiteral(out, record[written:field.from])
-		out, written = binary.AppendUvarint(binary.AppendUvarint(out, 2*uint64(end-field.from)+1), uint64(offset)), end
+		out = binary.AppendUvarint(out, 2*uint64(end-field.from)+1)
+		out = binary.AppendUvarint(out, uint64(offset))
+		written = end
 	})
 	return appendLiteral(out, record[written:])
 }
@@ -247,6 +258,7 @@ func (b *board) uploaded() io.Reader {
 		}
 		return true
 	})
+	// The upload ends with the unfinished record that the carry holds behind its whole one.
 	rest := carry.GetData()
 	return io.MultiReader(append(parts, bytes.NewReader(rest[len(firstRecord(rest)):]))...)
 }
@@ -287,9 +299,10 @@ func (c *compactReader) Read(to []byte) (int, error) {
 		c.before, c.record = c.record, c.before[:0]
 		for piece := r.u64(); piece != 0; piece = r.u64() {
 			if n := int(piece / 2); piece%2 == 0 {
-				c.record, r.at = append(c.record, r.b[r.at:][:n]...), r.at+n
+				c.record = append(c.record, r.b[r.at:][:n]...) // n literal bytes
+				r.at += n
 			} else {
-				c.record = append(c.record, c.before[r.u64():][:n]...)
+				c.record = append(c.record, c.before[r.u64():][:n]...) // n bytes of the previous record
 			}
 		}
 		c.unread = c.record

@@ -21,10 +21,12 @@ func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
 	return max(highest, x.dropPastPhases(full))
 }
 
-// dropOldPhaseData drops replaced versions of phase data. Before it drops a version, it asks the callback more, with the rev at
-// which that version was replaced. It returns the highest such rev among the dropped versions. It drops one version of each phase
-// in turn, so each phase keeps its recent versions for merges.
-func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint64) {
+// dropOldPhaseData drops replaced versions of phase data. Before it drops a version, it calls mayDrop with the rev at which that
+// version was replaced. It returns the highest such rev among the dropped versions. It drops one version of each phase in turn,
+// so each phase keeps its recent versions for merges.
+func (x *Txn) dropOldPhaseData(mayDrop func(replacedRev uint64) bool) (highest uint64) {
+	// turns is a queue of the phases' data. A record that has lost a version goes to the back. Its versions are ordered oldest
+	// first, so versions[1].Rev is the rev at which the oldest was replaced.
 	var turns []*dataRecord
 	phaseDataTable.on(x.b).index.Scan(func(id string, _ *Record[*dataRecord]) bool {
 		if data, _ := lookup(x, phaseDataTable, id); len(data.versions) > 1 {
@@ -34,9 +36,10 @@ func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint
 	})
 	slices.SortStableFunc(turns, func(a, b *dataRecord) int { return cmp.Compare(a.versions[1].Rev, b.versions[1].Rev) })
 	for ; len(turns) > 0; turns = turns[1:] {
-		if data := turns[0]; len(data.versions) > 1 && more(data.versions[1].Rev) {
+		if data := turns[0]; len(data.versions) > 1 && mayDrop(data.versions[1].Rev) {
 			x.dropOldestData(data)
-			phaseDataTable.put(x, data.versions[0].Phase, data, false)
+			const removeRecord = false
+			phaseDataTable.put(x, data.versions[0].Phase, data, removeRecord)
 			highest = max(highest, data.versions[0].Rev)
 			turns = append(turns, data)
 		}
@@ -62,7 +65,8 @@ func (x *Txn) dropPastPhases(more func() bool) (highest uint64) {
 		rev, key := splitRevKey(oldest[0])
 		old, _ := pastPhaseTable.on(x.b).get(key)
 		x.head.liveBytes -= PastPhaseBytes(old)
-		pastPhaseTable.put(x, key, nil, true)
+		const removeRecord = true
+		pastPhaseTable.put(x, key, nil, removeRecord)
 		highest = rev
 	}
 	return highest

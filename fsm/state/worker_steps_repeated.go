@@ -7,8 +7,8 @@ import boardpb "raftboard/fsm/pb"
 
 const repeatedStepTag, storedAfterRepeatTag = 53, 54 // the numbers of the fields in a Lease
 
-// forgetRepeatedStep clears the name once no such work is left. It runs when the record of an item changes from old to l,
-// after forgetSpentSteps.
+// forgetRepeatedStep clears that name once no work is left that may be wrong. It runs when the record of an item changes
+// from old to l, after forgetSpentSteps.
 func (x *Txn) forgetRepeatedStep(old, l *boardpb.Lease) {
 	if l.GetRepeatedStep() == "" {
 		return

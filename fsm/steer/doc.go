@@ -1,8 +1,9 @@
 // Package steer changes work that was posted: it cancels, retries and edits items, and sets the rules of queues.
 // All of it needs feature level 3.
 //
-// A command on items goes through its selection in bounded steps, so no entry of the log holds up other writes
-// for long. The board takes them all by itself. In a dry run, under hooks and at level 3, the caller sends each one.
+// A command on items goes through the selected items in bounded steps, so no entry of the log holds up other writes
+// for long. Normally the board takes all steps by itself. The client has to send each step in a dry run, under a hook
+// that checks writes, and while the cluster is still at feature level 3.
 //
 // Package board describes and checks these commands, and changes single items. Package state decides what a rule
 // allows, and when an item that waits for others is ready, because every commit has to respect both.
@@ -15,8 +16,8 @@
 //	carryon.go                       the steps after the first, and their counts
 //	rules.go                         setting a rule, and serving the claims that waited for it
 //
-// The board also waits for the client in two cases. A long list of keys travels in parts of 1,024, and the client sends each
-// part. Under a hook that checks writes, the client sends each step, of 128 items. Claims wait up to 5 s for the next part or step.
+// A long list of keys travels in parts of 1,024, and the client sends each part. Under a hook, a step has 128 items. In
+// both cases, claims wait up to 5 s for the client to send the next part or step.
 //
 // Dry runs have two limits. With dependents, a dry run takes a single step for each part, and may count the same item in two
 // parts. A dry run of an edit does not find a cycle that leads through several of the edited items.

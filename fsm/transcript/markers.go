@@ -29,12 +29,13 @@ type markers struct {
 
 // readMarkers finds the citations and the mistakes in a new message.
 func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
-	own, counted := x.NextSequence(), map[uint64]bool{}
+	own := x.NextSequence()      // the number of the new message
+	traceAt := map[uint64]bool{} // the offsets in the text at which a trace begins
 	for _, t := range said.Sidecar.GetTraces() {
-		counted[t.Offset] = true
+		traceAt[t.Offset] = true
 	}
-	// seen has the messages that must not be cited again. plain counts the citations in lines that are not traces.
-	seen, plain := map[uint64]bool{}, 0
+	seen := map[uint64]bool{} // the messages that must not be cited again
+	plain := 0                // counts the citations in lines that are not traces
 	state.EachSuperseded(said, func(n uint64) {
 		seen[n] = true // a correction does not rest on what it retracts
 		if !state.MaySupersede(said.Message, x.Message(n).GetMessage()) {
@@ -44,7 +45,8 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 	eachLine(said.Message.Content, func(at int, line string) {
 		start := skipSpace(line)
 		found.checkKeyword(line[start:], own)
-		inLine, isTrace := 0, counted[uint64(at+start)]
+		isTrace := traceAt[uint64(at+start)]
+		inLine := 0 // counts the citations in this line
 		for word := range citationWords(line) {
 			// n is the number of the cited message, or 0 if it is not less than own, the number of the new message.
 			switch n, _ := earlier(word[1:], own); {
@@ -56,7 +58,8 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 			case !isTrace && plain == state.MaxCites:
 				found.flags |= board.UncountedPlainCitations
 			default:
-				seen[n], found.cited = true, append(found.cited, n)
+				seen[n] = true
+				found.cited = append(found.cited, n)
 				inLine++
 				if !isTrace {
 					plain++
@@ -74,7 +77,8 @@ func citationWords(line string) func(yield func(string) bool) {
 			if word[0] != '^' {
 				continue
 			}
-			if _, number := earlier(word[1:], 0); number && !yield(word) {
+			// Only the form of the word matters here, so earlier gets 0 in place of a message's number.
+			if _, isNumber := earlier(word[1:], 0); isNumber && !yield(word) {
 				return
 			}
 		}
@@ -88,9 +92,11 @@ func (m *markers) checkKeyword(line string, own uint64) {
 	if !looksLikeKeyword(keyword) {
 		return
 	}
-	if t := traceOf(line, own, 1); t == nil || lacksTopic(t) {
+	const mostCites = 1 // only the kind and the topic of the trace matter here
+	if t := traceOf(line, own, mostCites); t == nil || lacksTopic(t) {
 		m.ignore(keyword)
 	}
+	// Go through the markers that directly follow the keyword: #topic, ^citation and >target.
 	for word, rest := cutWord(rest); word != "" && strings.Contains("#^>", word[:1]); word, rest = cutWord(rest) {
 		if n, number := earlier(word[1:], own); word[0] == '>' && number && n == 0 {
 			m.ignore(word)
@@ -137,7 +143,8 @@ func (m *markers) addCitations(x *state.Txn, message *boardpb.Message) *boardpb.
 	}
 	for _, ref := range refs {
 		if !has[ref] {
-			has[ref], message.Cites = true, append(message.Cites, ref)
+			has[ref] = true
+			message.Cites = append(message.Cites, ref)
 		}
 	}
 	return r
@@ -155,7 +162,7 @@ func retractFirstOnly(traces []*boardpb.Trace, content string, own uint64) []*bo
 		line, _, _ := strings.Cut(content[t.Offset:], "\n")
 		for word := range citationWords(line) {
 			n, _ := earlier(word[1:], own)
-			return n == 0
+			return n == 0 // the first citation decides
 		}
 		return false
 	})

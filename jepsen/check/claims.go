@@ -87,7 +87,7 @@ func followQueue(board string, a *Order) *queueModel {
 	for i := range a.Records {
 		r := &a.Records[i]
 		at := placeOf(r)
-		if r.Command.GetLead() != nil {
+		if r.Command.GetLead() != nil { // a new leader was elected
 			q.graceUntil = a.leases.graceEnds[at]
 			q.elected(r)
 			continue
@@ -95,9 +95,10 @@ func followQueue(board string, a *Order) *queueModel {
 		q.checkWaits(r, last)
 		last = r.T
 		q.endDelays(r.T)
-		q.endLeases(endedAt[at], true)
+		const byTime, byCommand = true, false
+		q.endLeases(endedAt[at], byTime)
 		q.serve(a.served[at].before)
-		q.endLeases(endedAt[at], false)
+		q.endLeases(endedAt[at], byCommand)
 		switch create := r.Command.GetBoardCreate(); {
 		case create.GetName() == board && r.OK():
 			q.leased = patternsOf(create.GetSettings(), boardpb.Mode_MODE_LEASED)
@@ -118,7 +119,8 @@ func followQueue(board string, a *Order) *queueModel {
 func (q *queueModel) endLeases(windows []*Window, byTime bool) {
 	for _, w := range windows {
 		it := q.byKey[w.Key]
-		if it == nil || byTime != (w.Cause == causeExpired || w.Cause == causeTimeLimit) {
+		ranOut := w.Cause == causeExpired || w.Cause == causeTimeLimit
+		if it == nil || ranOut != byTime {
 			continue
 		}
 		delete(q.held, w.Key)
@@ -255,12 +257,15 @@ func (q *queueModel) post(item *boardpb.Item, now int64) {
 	if q.unmetNeed(it) != "" {
 		q.met[Blocked]++
 	}
-	q.all, q.items, q.byKey[it.key] = append(q.all, it), append(q.items, it), it
+	q.all = append(q.all, it)
+	q.items = append(q.items, it)
+	q.byKey[it.key] = it
 }
 
 func (q *queueModel) delay(it *queuedItem, now, ms int64) {
 	if ms > 0 {
-		it.delayedUntil, q.delayed = now+ms, append(q.delayed, it)
+		it.delayedUntil = now + ms
+		q.delayed = append(q.delayed, it)
 	}
 }
 

@@ -30,7 +30,8 @@ func (s *script) pay() {
 			}
 		}
 	}
-	// The first round is played to its end even if the load has ended, so that every run has a spent budget.
+	// The first round is played to its end even if the load has ended, so that every run has a spent budget. The argument of
+	// goesOn asks for that.
 	for round := 1.0; s.goesOn(round == 1); round++ {
 		if s.setQueue(budgetOf(15*round)).GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
 			return
@@ -58,7 +59,11 @@ func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 			sum, spent = b.Sum(), b.IsSpent()
 		}
 	}
-	s.env.Log.End(rec, func(op *history.Op) { look(op, &boardpb.Entry{Value: fmt.Append(nil, sum)}, 0, "", nil, err) })
+	s.env.Log.End(rec, func(op *history.Op) {
+		// The history records the sum as if it were the value of a key.
+		const noRev, noNode = 0, ""
+		look(op, &boardpb.Entry{Value: fmt.Append(nil, sum)}, noRev, noNode, nil, err)
+	})
 	return spent
 }
 
@@ -72,8 +77,9 @@ func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
 	if held, hasSteps := lease.(grpcLease); hasSteps && p.isPaid() && wantsSteps {
 		return p.payInSteps(ctx, held.Lease)
 	}
-	p.reportCost(ctx, lease, 2)
-	return 1 + p.count%4 // lower than the total just reported, the same, or higher
+	const firstTotal = 2
+	p.reportCost(ctx, lease, firstTotal)
+	return 1 + p.count%4 // lower than firstTotal, the same, or higher
 }
 
 // payInSteps pays a dollar in each step. Every attempt has one step more than the last, so a resumed attempt both skips

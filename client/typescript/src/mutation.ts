@@ -9,6 +9,7 @@ export type Change<T> = (value: T | undefined) => T | Promise<T>;
 /** A text that shows whether a value has changed. Unlike encode, this takes every value that the board may hold, such as 1e999. */
 const fingerprint = (value: unknown) => JSON.stringify(value, (_name, part) => (typeof part === "bigint" ? String(part) : part));
 
+/** Returns what `change` makes of the key's value. `old` is undefined if the key does not exist. */
 export async function applyChange<T>(session: Session, key: string, change: Change<T>, old: T | undefined): Promise<T> {
   const example = `await board.mutate("${key}", (n) => n + 1, { default: 0 })`;
   const missing = `${key} does not exist yet, so your function got undefined: give a first value, as in \`${example}\``;
@@ -29,6 +30,7 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
   }
   if (before !== undefined && typeof value !== "object") checkChangeInPlace(key, before, fingerprint(old), value);
   if (old !== undefined) return value;
+  // The key is new. A function that did not expect undefined tends to return NaN, or a text with the word "undefined" in it.
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);
   try {
     encode(value);

@@ -186,6 +186,7 @@ export class Steps {
       : undefined;
   }
 
+  /** Stores a step's value and its members. If the board finds them too large, "too_large" is stored in place of the members. */
   async #store(name: string, capture: Capture, members: StepResult["members"] = capture.members): Promise<StepResult> {
     const steps: Answer[] = [{ name, value: capture.encoded }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
@@ -199,7 +200,10 @@ export class Steps {
     }
   }
 
-  /** Stores steps with the job's counts, so that no crash keeps a result and loses its cost. An older node gets the counts first. */
+  /**
+   * Stores steps with the job's counts, so that no crash keeps a result and loses its cost. `totals.rising` lists the counts that the
+   * board must never lower. An older node refuses that member, so it gets the counts first, in a request of their own.
+   */
   async #commit(steps: Answer[], totals?: Answer): Promise<Answer> {
     if (totals?.rising) {
       try {

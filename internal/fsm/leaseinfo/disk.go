@@ -39,7 +39,8 @@ type WorkerRecords interface {
 	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
 }
 
-// OnDiskOf adds to a claimant the limits that the worker of its loop has named.
+// OnDiskOf adds to a claimant the disk limits of the worker that owns a loop (a session). The board keeps those limits in the
+// worker's FailureStreak record.
 func OnDiskOf(b WorkerRecords, loop, claimant string) string {
 	if !b.HasAttachments() {
 		return claimant

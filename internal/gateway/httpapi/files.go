@@ -53,11 +53,12 @@ func viewFile(q *request, in *viewFileInput) (jsonform.Object, error) {
 	// A view within a loop (the agent's session) marks the file as seen. HEAD shows no text, so it uses no loop.
 	if q.hasLoop(in.inLoop) && q.r.Method != "HEAD" {
 		res, err := q.doInLoop(in.inLoop, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
-		// An observer may not open a loop, and a closed board opens none. In those two cases we go on to
-		// view the file without a loop, unless the caller named a loop by its id.
-		if in.Loop != "" || !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrStopping) {
+		gaveLoopID := in.Loop != "" // otherwise the node opens a loop for the caller
+		cannotOpenLoop := errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrStopping)
+		if gaveLoopID || !cannotOpenLoop {
 			return written(res, err)
 		}
+		// The caller is an observer, or the board is closed. The file can still be viewed without a loop.
 	}
 	return written(q.board.ViewFile(q.ctx, op.Path, op.ViewRange...))
 }
@@ -76,11 +77,12 @@ func runMemoryCommand(q *request, in *memoryCommandInput) (jsonform.Object, erro
 	if err != nil {
 		return nil, err
 	}
-	return q.observed(seen, nil, seen.Outcome != "ok" && seen.Outcome != "timeout")
+	refused := seen.Outcome != "ok" && seen.Outcome != "timeout"
+	return q.observed(seen, nil, refused)
 }
 
 // observed answers with the text that a model is to be told. If refused is set, the answer has an
-// error status, and still contains that text.
+// error status, and still contains that text. newsRev may be nil; otherwise it is added as news_rev.
 func (q *request) observed(seen *client.Observation, newsRev *uint64, refused bool) (jsonform.Object, error) {
 	answer := jsonform.Observation(seen)
 	if newsRev != nil {

@@ -88,7 +88,7 @@ func (g *guess) subject() (subject, string) {
 func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	s, key := g.subject()
 	call := mend.Call{Verb: s.verb, Key: key}
-	call.HasVersion = g.find("if_version") != nil || g.r.Header.Get("If-Match")+g.r.Header.Get("If-None-Match") != ""
+	call.HasVersion = g.find("if_version") != nil || g.r.Header.Get("If-Match") != "" || g.r.Header.Get("If-None-Match") != ""
 	takesItems := g.target.id == "postItems" || g.target.name() == "POST /claims"
 	// If the request lists several keys, it has no single subject. We then work on the key that the board refused.
 	inList := s.verb == "" && takesItems && refused.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE
@@ -101,6 +101,7 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	if g.target.name() == "POST /queues" && mend.Key(key) == "" { // an empty shell variable must not lead to a pause of every queue
 		return false
 	}
+	// In these cases the board is not asked, and the request is shown as it has been corrected so far.
 	if call.Verb == "" || lostRace || endsInSegment {
 		return true
 	}
@@ -119,7 +120,8 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 		g.previewIfWidened(call.Key, fix.Key)
 	}
 	if fix.Pattern != "" {
-		g.namespace, g.changed = jsonform.Obj("pattern", fix.Pattern, "mode", fix.Mode), true
+		g.namespace = jsonform.Obj("pattern", fix.Pattern, "mode", fix.Mode)
+		g.changed = true
 	}
 	if inList && fix.Verb == mend.PostTo {
 		// The key is the name of a queue. The note points to the JSON members "to" and "next", which need no item's key.
@@ -152,6 +154,7 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 	if fix.Version > 0 {
 		g.put("if_version", strconv.FormatUint(fix.Version, 10))
 	}
+	// The route's path ends in one key, but the caller has put a pattern there. A route that lists keys or results fits better.
 	namesMany := g.target.openEnd && strings.Contains(fix.Key, "*")
 	switch {
 	case fix.Key == "":
@@ -170,14 +173,16 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 		}
 		g.switchRoute("GET /keys")
 	case fix.Verb == mend.PostTo && call.Verb == mend.Post: // the key is the name of a queue, so it goes into the field "to"
-		*g.find(s.name), g.changed = given{name: "to", text: fix.Key}, true
+		*g.find(s.name) = given{name: "to", text: fix.Key}
+		g.changed = true
 	case fix.Verb != call.Verb:
 		g.put("key", fix.Key)
 		g.switchRoute(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
 		g.moveValueToBody()
 	case s.name == "prefix": // a prefix cannot hold a pattern, so a corrected one goes into the field "pattern"
 		if tidy := mend.Key(call.Key); tidy != strings.TrimSuffix(call.Key, "/") {
-			*g.find(s.name), g.changed = given{name: "pattern", text: fix.Key}, true
+			*g.find(s.name) = given{name: "pattern", text: fix.Key}
+			g.changed = true
 		}
 	case fix.Key != call.Key:
 		g.put(s.name, fix.Key)

@@ -97,8 +97,7 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
 		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")
 	}
-	// The body has both a single item and a list, or neither.
-	if single == (len(in.Items) > 0) {
+	if isList := len(in.Items) > 0; single == isList { // the body has both forms, or neither
 		return nil, badRequest("items", `send {"key":…,"value":…}, or {"items":[…]} with such objects; {"to":"QUEUE","value":…} needs no key`, "the body must be either one item or a list of items")
 	}
 	if single {
@@ -155,7 +154,8 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 		tally = &boardpb.Tally{Posted: 1}
 	}
 	if refusal, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrBadKey) && in.Items[0].Key == "" {
-		refusal.Result.Hint, refusal.Result.HintWording = `add "to":"QUEUE" to the body, and the key is generated; or give each item a "key"`, nil
+		refusal.Result.Hint = `add "to":"QUEUE" to the body, and the key is generated; or give each item a "key"`
+		refusal.Result.HintWording = nil // this is the structured form of the hint that was replaced
 	}
 	o, err := written(res, err)
 	posted := client.Posted{New: int(tally.GetPosted()), Existing: int(tally.GetExisting()), Different: int(tally.GetDifferent()), Restored: int(tally.GetRestored())}
@@ -270,7 +270,8 @@ func purgeItems(q *request, in *struct {
 			KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
 		res, err := q.bulkCommand(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
 		if err != nil {
-			return nil, partlyDone(err, after != "" && !in.DryRun)
+			earlierStepsRan := after != "" && !in.DryRun
+			return nil, partlyDone(err, earlierStepsRan)
 		}
 		total.Items += res.Tally.GetPurged()
 		total.Results += res.Tally.GetPurgedResults()

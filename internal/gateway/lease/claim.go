@@ -40,8 +40,9 @@ type Request struct {
 }
 
 func (r Request) check() error {
+	given := min(len(r.Key), 1) + min(len(r.Keys), 1) + min(len(r.Next), 1) // how many of the three are not empty
 	switch {
-	case min(len(r.Key), 1)+min(len(r.Keys), 1)+min(len(r.Next), 1) != 1:
+	case given != 1:
 		return badRequest("key", "a claim needs exactly one of key, keys and next", "name a key, a list of keys, or a pattern such as claims/* in next")
 	case r.Takeover && r.Next != "":
 		return badRequest("takeover", "next grants only items that nobody holds", "name the key to take over")
@@ -76,7 +77,8 @@ func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boa
 	err = ls.withClaimant(ctx, who, func(loop string, private, opened bool) (empty bool, err error) {
 		c := &claim{Request: req, lock: lock, loops: ls, who: who, board: who.board(), loop: loop, private: private, until: until, admitted: opened}
 		grants, res, err = c.run(ctx)
-		return err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK && !c.unsettled, err
+		empty = err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK && !c.unsettled
+		return empty, err
 	})
 	return grants, res, err
 }
@@ -86,10 +88,12 @@ func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boa
 // empty if the loop certainly holds nothing afterwards, so that a private loop can be used again.
 func (ls *Loops) withClaimant(ctx context.Context, who Caller, use func(loop string, private, opened bool) (empty bool, err error)) error {
 	if who.Loop == "" && who.Agent == "" {
-		return ls.withPrivate(ctx, who, func(loop string, opened bool) (bool, error) { return use(loop, true, opened) })
+		const private = true
+		return ls.withPrivate(ctx, who, func(loop string, opened bool) (bool, error) { return use(loop, private, opened) })
 	}
 	return ls.With(ctx, who, func(loop *client.Loop) error {
-		_, err := use(loop.ID(), false, false)
+		const private, opened = false, false
+		_, err := use(loop.ID(), private, opened)
 		return err
 	})
 }
@@ -135,12 +139,13 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 			grants, err = c.accept(ctx, res)
 		}
 	}
-	if err == nil || !c.unsettled {
+	if err == nil {
 		releaseKey()
-		if err != nil {
-			return nil, nil, err
-		}
 		return grants, res, nil
+	}
+	if !c.unsettled { // the board holds nothing to clean up
+		releaseKey()
+		return nil, nil, err
 	}
 	granted := res
 	cleanUpAfter(ctx, func(ctx context.Context) {
@@ -183,7 +188,8 @@ func transient(err error) bool {
 // decide sends the claim until it gets an outcome to pass on to the caller. Where the first cases below
 // do not return, they change the command or its idempotency key, and the claim is sent again.
 func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
-	for contested := false; ; {
+	lostToCleanUp := false // the claim is sent again for this reason only once
+	for {
 		res, err := c.await(ctx)
 		switch {
 		case c.confirmMs > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)):
@@ -193,9 +199,11 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
 			c.key = subkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // feature level 1 searches a long queue in parts
-			c.key, c.after = subkey.Next(c.key), res.Next
-		case !contested && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
-			c.key, contested = subkey.Next(c.key), true
+			c.key = subkey.Next(c.key)
+			c.after = res.Next
+		case !lostToCleanUp && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
+			c.key = subkey.Next(c.key)
+			lostToCleanUp = true
 		default:
 			return res, nil
 		}
@@ -292,14 +300,14 @@ func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
 			left, _ = c.leaveLine(ctx)
 		}
 		if left.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-			return
+			return // no grant is known, so there is nothing to give back
 		}
 	}
 	if c.who.Key != "" {
 		return // another node may be handing this grant to a retry
 	}
 	if granted == nil {
-		granted, _ = c.ask(ctx)
+		granted, _ = c.ask(ctx) // under the same idempotency key, the board repeats what it has granted
 	}
 	if c.lock != nil {
 		c.giveBackLocks(ctx, granted)

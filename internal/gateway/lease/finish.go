@@ -40,7 +40,8 @@ func (ls *Loops) ReleaseWith(ctx context.Context, who Caller, h Handle, op *boar
 	op.Key, op.Generation = h.Key, h.Generation
 	res, err := ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if op.Refund && errors.Is(err, client.ErrNotActive) {
-		return ls.Release(ctx, who, h, false)
+		const refund = false // feature level 1 has no refunds, so release the item without one
+		return ls.Release(ctx, who, h, refund)
 	}
 	return res, err
 }
@@ -57,7 +58,8 @@ func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Comm
 	ctx = inprocess.Patient(ctx)
 	err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
 		res, err = send(ctx, b, loop, who.Key, cmd)
-		return cmd.GetTxn() == nil, err // the temporary loop is still empty, unless a transaction has claimed something in it
+		holdsNothing := cmd.GetTxn() == nil // only a transaction can have claimed something in the temporary loop
+		return holdsNothing, err
 	})
 	return res, err
 }

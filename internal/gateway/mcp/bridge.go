@@ -30,9 +30,11 @@ const (
 
 // Bridge serves one agent over a pair of streams.
 type Bridge struct {
-	Client   client.Config
-	Board    string
-	Agent    string // the agent shares its loop (its session on the board) with HTTP callers of this name; "": it has its own
+	Client client.Config
+	Board  string
+	// Agent is a name under which the agent shares its loop (its session on the board) with HTTP callers. If it is empty, the
+	// agent has a loop of its own.
+	Agent    string
 	Toolsets string
 	Version  string
 
@@ -70,7 +72,8 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	endWaits, stopWaits := context.WithCancel(endCalls)
 	defer stopWaits()
 	s := &session{endCalls: endCalls, endWaits: endWaits, credentialNote: b.CredentialNote}
-	s.keeper = newKeeper(&s.agent, b.Agent != "" || b.Item != nil)
+	sharesLoop := b.Agent != "" || b.Item != nil
+	s.keeper = newKeeper(&s.agent, sharesLoop) // it renews the agent's leases
 
 	onState := b.Client.OnState
 	b.Client.OnState = func(state client.State) {
@@ -92,18 +95,22 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	principal, _, _ := strings.Cut(b.Client.As, ":") // roles may follow the name
 	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Listener: &toolset.Listener{}, Dir: ".", Principal: principal, Caller: lease.Caller{
 		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
-	s.agent.Process, s.agent.Mask = client.ThisProcess(), b.mask
+	s.agent.Process = client.ThisProcess()
+	s.agent.Mask = b.mask
 	if b.Agent == "" {
 		s.agent.Depths = &toolset.Depths{}
 	}
 	if b.Item != nil {
-		s.agent.Item, s.agent.Loop, s.agent.Agent = b.Item, b.Item.Loop, ""
+		s.agent.Item = b.Item
+		s.agent.Loop = b.Item.Loop
+		s.agent.Agent = "" // the worker's loop takes the place of a named one
 		s.agent.Outputs = b.Outputs
 	}
 
 	var renewing sync.WaitGroup
 	renewing.Go(func() { s.keeper.run(endCalls) })
-	err = newServer(b.Version, catalog, set).Run(s.in(ctx), newStdio(in, out, func() { time.AfterFunc(waitAfterEOF, stopWaits) }))
+	onEOF := func() { time.AfterFunc(waitAfterEOF, stopWaits) }
+	err = newServer(b.Version, catalog, set).Run(s.in(ctx), newStdio(in, out, onEOF))
 	if ctx.Err() != nil {
 		err = nil // a signal is how many hosts end their servers
 	}

@@ -46,8 +46,8 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%s: %v", e.Where, e.Cause) }
 func (e *Error) Unwrap() error { return e.Cause }
 
-// ErrNeedsJob is why a worker gives an item back. The board granted the item past its queue's budget, only so that its finished
-// work is stored or landed. But it turns out that the job has to run again.
+// ErrNeedsJob is a reason for giving an item back. The queue's budget is spent, and the board granted the item only so that the
+// worker could store or land work that was already finished. But the worker has found that the job has to run again.
 var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
 
 // Root is the folder of all outputs.
@@ -116,14 +116,15 @@ func list(dir string) (hash string, bytes int64) {
 	var files []string
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && !info.IsDir() { // an upload reports what cannot be read
-			files, bytes = append(files, fmt.Sprint(info.Size(), path[len(dir):])), bytes+info.Size()
+			files = append(files, fmt.Sprint(info.Size(), path[len(dir):]))
+			bytes += info.Size()
 		}
 		return nil
 	})
 	return Hash(files...), bytes
 }
 
-// Write replaces the record, from which the output's age counts.
+// Write replaces the record. The output's age, by which Sweep goes, then counts from now.
 func (p Place) Write(out Output) error {
 	text, _ := json.Marshal(out) // it has only texts and numbers
 	if err := os.WriteFile(p.path("new"), text, 0o600); err != nil {
@@ -164,7 +165,8 @@ func Sweep() (full bool) {
 		}
 		text, _ := os.ReadFile(p.path("bytes")) // another worker may be about to write it
 		bytes, _ := strconv.ParseInt(string(text), 10, 64)
-		outputs, total = outputs+1, total+bytes
+		outputs++
+		total += bytes
 	}
 	return outputs >= maxOutputs || total >= maxBytes
 }

@@ -30,10 +30,13 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 		return file{}, err
 	}
 	temp := s.tempPath()
-	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // before the room is measured
+	// Remove what an interrupted backup has left, so that it does not count when the room is measured.
+	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return file{}, err
 	}
-	made, expected, writeTo := file{name: plainName(taken, s.owner), taken: taken}, src.StateBytes(), src.WriteSnapshot
+	made := file{name: plainName(taken, s.owner), taken: taken}
+	expected := src.StateBytes()
+	writeTo := src.WriteSnapshot
 	if s.Compress {
 		made.name += compressed.Suffix
 		expected /= hopedRatio

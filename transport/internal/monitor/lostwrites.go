@@ -4,8 +4,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// lostWritesWarnings warns of nodes that lack acknowledged writes. A member stops if such a node, as leader, asks it to give up
-// committed entries. The present or former leader says so in its note, which the warning repeats.
+// lostWritesWarnings warns of nodes that lack acknowledged writes. If such a node becomes the leader, it asks the other members
+// to give up committed entries, and they stop instead. The node then reports the loss in its note, even once it no longer
+// leads. The warning repeats that note.
 func lostWritesWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
 		if n.Condition == lostWrites {

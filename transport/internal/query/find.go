@@ -95,7 +95,8 @@ func (s *scan) spend(bytes int) bool {
 		if s.eachTurn != nil {
 			s.eachTurn(s.spent)
 		}
-		s.spent, s.stopped = 0, s.stopped || s.ctx.Err() != nil
+		s.spent = 0
+		s.stopped = s.stopped || s.ctx.Err() != nil
 	}
 	return !s.stopped
 }
@@ -176,12 +177,13 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 		if !isNear() {
 			continue
 		}
+		id := from.id // of the record that the walk has reached
 		walkFrom(from.key, func(r record) bool {
-			if from.id == ids[0] {
+			if id == ids[0] {
 				each(places[ids[0]], r)
 				ids = ids[1:]
 			}
-			from.id++
+			id++
 			return isNear()
 		})
 	}
@@ -232,7 +234,8 @@ func find(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.F
 	if refused != nil {
 		return refused
 	}
-	all, s := &records{b: b, pattern: pattern}, newScan(ctx, q.Text)
+	all := &records{b: b, pattern: pattern}
+	s := newScan(ctx, q.Text)
 	s.member = q.Member
 	beyondScope := board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{pattern.String()}, Whole: all.isEverything()})
 	// beyondScope is a refusal unless the credential covers the whole pattern. A search for words is refused only if the

@@ -25,13 +25,13 @@ const (
 
 // beatsScan tells whether the board already has an index that would answer a narrow search more quickly than a scan.
 func (c *Indexes) beatsScan(name slotName, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest) bool {
-	cost := 0
+	indexCost := 0 // as the bytes that a scan reads in the same time; 0 if there is no index
 	c.mu.Lock()
-	if s := c.slots[name]; s != nil && s.lacks.way == "" {
-		cost = s.bytes / patternShare
+	if s := c.slots[name]; s != nil && s.lacks.way == "" { // the index exists, and has not been given up
+		indexCost = s.bytes / patternShare
 	}
 	c.mu.Unlock()
-	return cost > 0 && c.isLarge(b) && !readsAtMost(cost, b, actor, request)
+	return indexCost > 0 && c.isLarge(b) && !readsAtMost(indexCost, b, actor, request)
 }
 
 // readsAtMost tells whether a scan for this request would read at most so many bytes. It estimates that from the size of every
@@ -47,7 +47,9 @@ func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirep
 	if slices.Contains(patterns, "**") {
 		return b.Implicit()
 	}
-	left, keys, size := bytes, 0, 0
+	left := bytes
+	keys := 0 // how many keys have matched
+	size := 0 // the size of the newest version of the key that was measured last
 	var header boardpb.Entry
 	for _, text := range patterns[:min(len(patterns), view.MaxPatterns)] {
 		pattern, why := state.ParsePattern(text)

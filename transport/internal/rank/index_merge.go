@@ -23,14 +23,16 @@ const Removed = ^uint32(0)
 
 func totalOf(segments []*segment) (size, documents, largest int) {
 	for _, s := range segments {
-		size, documents, largest = size+s.size, documents+s.documents, max(largest, s.size)
+		size += s.size
+		documents += s.documents
+		largest = max(largest, s.size)
 	}
 	return size, documents, largest
 }
 
 func (w *Writer) fitInOne(segments []*segment) bool {
 	most := segmentBytes
-	if w.storage.Create == nil {
+	if w.storage.Create == nil { // there are no files, so the segment stays in memory
 		most = w.storage.BatchBytes
 	}
 	size, documents, _ := totalOf(segments)
@@ -55,6 +57,8 @@ func (w *Writer) Renumber(ids []uint32) error {
 		return err
 	}
 	x := w.index
+	// Each round takes as many segments as fit into one, and leaves a single segment in their place. rest has the ids of the
+	// documents from that segment on.
 	for from, rest := 0, ids; from < len(x.segments); from++ {
 		to := from + 1
 		for to < len(x.segments) && w.fitInOne(x.segments[from:to+1]) {
@@ -106,7 +110,8 @@ func (w *Writer) merge(from, to int, ids []uint32) error {
 		}
 		seen += s.documents
 		if kept > keptBefore {
-			inputs, size = append(inputs, in), size+s.size
+			inputs = append(inputs, in)
+			size += s.size
 		}
 	}
 	out, err := w.newSegment(size)
@@ -129,16 +134,18 @@ func (w *Writer) merge(from, to int, ids []uint32) error {
 // mergeEntries writes the words of all inputs to out in order, and joins the postings (lists of documents) of equal words. It
 // stores any error in out.err.
 func (w *Writer) mergeEntries(inputs []*mergeInput, out *segmentWriter) {
-	hasEnded := func(in *mergeInput) bool {
+	// advanceOrEnd moves an input to its next word. It returns true if the input has none left.
+	advanceOrEnd := func(in *mergeInput) bool {
 		if in.next() {
 			return false
 		}
 		out.err = cmp.Or(out.err, in.err)
 		return true
 	}
-	inputs = slices.DeleteFunc(inputs, hasEnded)
+	inputs = slices.DeleteFunc(inputs, advanceOrEnd)
 	var e entry
-	for unpaced := 0; len(inputs) > 0 && out.err == nil; {
+	unpaced := 0 // the bytes merged since the last call of w.pace, which may stop the merge
+	for len(inputs) > 0 && out.err == nil {
 		first := slices.MinFunc(inputs, func(a, b *mergeInput) int { return a.compare(&b.entry) })
 		e = entry{first.family, append(e.word[:0], first.word...), e.postings[:0]}
 		last := uint32(0)
@@ -146,7 +153,7 @@ func (w *Writer) mergeEntries(inputs []*mergeInput, out *segmentWriter) {
 			if in := inputs[i]; in.compare(&e) == 0 {
 				e.postings, last = in.appendPostings(e.postings, last)
 				unpaced += len(in.word) + len(in.postings)
-				if hasEnded(in) {
+				if advanceOrEnd(in) {
 					inputs = slices.Delete(inputs, i, i+1)
 					i--
 				}
@@ -178,7 +185,8 @@ func (in *mergeInput) appendPostings(to []byte, last uint32) (_ []byte, newLast 
 	for gap, count := range postingsIn(in.postings) {
 		old += gap
 		if id := in.ids[old]; id != Removed {
-			to, last = appendPosting(to, id-last, count), id
+			to = appendPosting(to, id-last, count)
+			last = id
 		}
 	}
 	return to, last

@@ -20,6 +20,7 @@ var jsonFileSource = lazyregexp.New(`(?i)/.*\.(\w*json\w*|ipynb|har):\d+$`)
 // valid JSON, so only the file's name shows that its backslashes are escapes.
 func (d *Decoder) Value(value []byte, source string) []byte {
 	text := d.Text(value)
+	// If Text has changed nothing, or has left no backslash, there are no nested escapes to decode.
 	if len(text) == len(value) || bytes.IndexByte(text, '\\') < 0 {
 		return text
 	}
@@ -31,7 +32,13 @@ func (d *Decoder) Value(value []byte, source string) []byte {
 	case isString:
 		return d.Plain(text)
 	}
+	return d.decodeEachString(value)
+}
+
+// decodeEachString copies a JSON object or array, and decodes each string in it on its own, because any of them may be JSON itself.
+func (d *Decoder) decodeEachString(value []byte) []byte {
 	d.joined = d.joined[:0]
+	// The quotes cut the value into pieces, which lie outside and inside a string by turns.
 	for inString := false; len(value) > 0; inString = !inString {
 		end := nextQuote(value)
 		piece := value[:end]

@@ -90,7 +90,8 @@ func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wir
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	out, ended := newTimedSender(send), make(chan *boardpb.Result, 1)
+	out := newTimedSender(send)
+	ended := make(chan *boardpb.Result, 1)
 	w.send = out.put
 	go func() {
 		ended <- w.runAndReport(ctx, func(ctx context.Context) *boardpb.Result { return w.run(ctx, first) })
@@ -184,7 +185,7 @@ func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wire
 	return w, view, nil
 }
 
-// watchQuery checks what was asked for, before anything is subscribed to (TRIALS T-54).
+// watchQuery checks the request's patterns and filters, and compiles them. It runs before the watch begins (TRIALS T-54).
 func watchQuery(b *state.Board, request *wirepb.WatchRequest) (*board.EventQuery, *boardpb.Result) {
 	if len(request.Patterns) == 0 {
 		return nil, refusal.BadField("patterns", "a watch names no patterns", `give at least one; "**" is everything`)
@@ -345,7 +346,7 @@ func (w *watch) sendPage(ctx context.Context, b *state.Board) (sent bool, cut *b
 		return false, nil
 	}
 	m := joinEvents(page)
-	if next > b.Rev() {
+	if next > b.Rev() { // with this page, the watcher has caught up
 		m = m.live()
 	}
 	cut = w.deliver(ctx, m)
@@ -385,7 +386,8 @@ func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compact
 	next = b.Rev() + 1
 	var bytes int
 	var last uint64
-	oldest := b.Events(w.next, 0, w.query.Notes(), func(e *boardpb.Event) bool {
+	const firstEventOfRev = 0
+	oldest := b.Events(w.next, firstEventOfRev, w.query.Notes(), func(e *boardpb.Event) bool {
 		full := len(page) >= watchEvents || bytes >= watchBytes
 		if full && e.Rev != last {
 			next = e.Rev
@@ -403,7 +405,8 @@ func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compact
 			mark = query.MarkOf(b, key.Version(e.Version))
 		}
 		m := w.hub.eventCache.of(e, key, w.values, mark)
-		page, last = append(page, m), e.Rev
+		page = append(page, m)
+		last = e.Rev
 		bytes += m.bytes.Len()
 		return true
 	})

@@ -106,11 +106,14 @@ class Steps:
         return [self._row(row) for row in rows]
 
     async def commit(self, changes: Object, versions: dict[str, int]) -> int:
+        """Like `Keys.commit`. A commit that only deletes checks no versions."""
         stored = {GRAPH_PREFIX + name: encode(value) for name, value in changes.items() if value is not None}
         if stored and any(row.version != versions[row.name] for row in await asyncio.gather(*map(self.read, versions))):
             raise Changed.make("conflict", "another process changes these steps", "use a lease in one process only")
-        await _steps.store(self.hold, stored, [GRAPH_PREFIX + name for name in changes if changes[name] is None])
-        return hash(next(iter(stored.values()), b""))
+        deleted = [GRAPH_PREFIX + name for name in changes if changes[name] is None]
+        await _steps.store(self.hold, stored, deleted)
+        first_value = next(iter(stored.values()), b"")
+        return hash(first_value)
 
     def _row(self, row: Object) -> Row:
         return Row(row["name"].removeprefix(GRAPH_PREFIX), row.get("value"), hash(encode(row.get("value"))))

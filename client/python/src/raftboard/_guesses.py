@@ -19,10 +19,12 @@ _DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_
 
 
 def _look_up(word: str, tables: Iterable[Mapping[str, str]]) -> str:
+    """Return the first advice for a word, or "". Each key of a table lists words, separated by spaces."""
     return next((advice for table in tables for words, advice in table.items() if word in words.split()), "")
 
 
 def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str], holder: object) -> str:
+    """Advise on the attribute `name`, which `holder` lacks. `owners` are the keys to try in ATTRIBUTES."""
     if advice := _look_up(name, (ATTRIBUTES.get(owner, {}) for owner in owners)):
         return advice
     public = [member for member in members if not member.startswith("_")]
@@ -62,6 +64,7 @@ class Guiding:
 
 
 def _keyword_advice(method: str, keyword: str, parameters: Mapping[str, object]) -> str:
+    """Return the advice for an unknown keyword, or "". A key of KEYWORDS lists methods, and "" stands for all."""
     if advice := _look_up(keyword, [KEYWORDS.get(method, {})]):
         return advice
     for parameter, words in SYNONYMS.items():
@@ -92,6 +95,7 @@ def _check_signature(
         unknown = [name for name in options if name not in parameters and method != "request"]
         if method == "get" and len(args) == 2:  # The caller has passed a default, as for dict.get.
             unknown.append("default")
+        # The dict drops repeated advice. If no keyword is unknown, the name "" yields the method's usage.
         advice = dict.fromkeys(
             _keyword_advice(method, name, parameters) or _usage(method, signature) for name in unknown or [""]
         )

@@ -12,7 +12,7 @@ from ._request import get
 
 async def inherited_grant(client: Client, handle: str) -> Object:
     """Rebuild the answer to the worker's claim from variables and reads. Claiming again could grant a new lease."""
-    key = setting(None, "KEY")
+    key = setting(None, "KEY")  # With None as the given value, `setting` reads the variable RAFTBOARD_KEY.
     rows = (await client._send(get("claims", pattern=key, limit=1)))["claims"]
     record = rows[0] if rows else {}  # Without a row the lease has ended, which the first heartbeat will report.
     needs = setting(None, "NEEDS_FILE")
@@ -35,11 +35,13 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         grant["input_gaps"] = (await client._send(get(f"keys/{key}"))).get("input_gaps")
     if "retried" in record:
         grant["retried"] = record["retried"]
-    # The client must know whether the board chooses the pause after a failure. It asks only if the item has failed
-    # before, because after a first failure the client's delay and the board's pause are both 1 s.
+    # retry_for_ms tells the client whether the board chooses the pause after a failure. That matters only for an item
+    # that has failed before: after a first failure, the client and the board both choose 1 s.
     if "retries" in record:
         grant["retry_for_ms"] = await _retry_for_ms(client, record.get("running", {}).get("process", {}))
-    return grant | await _input(client, key) if record.get("posted") else grant
+    if record.get("posted"):
+        return grant | await _input(client, key)
+    return grant
 
 
 async def _retry_for_ms(client: Client, process: Object) -> int:

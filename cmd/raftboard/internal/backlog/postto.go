@@ -21,12 +21,15 @@ import (
 // parseQueue reads the value of --to.
 func (a *app) parseQueue(text string) (string, error) {
 	queue, _ := itemname.Queue(text)
-	if why := state.CheckKey(itemname.Name{}.Keys(queue)(0)); why != "" {
+	if why := state.CheckKey(sampleKeyIn(queue)); why != "" {
 		return "", exitcode.Usagef(a.console.Hint("a queue is what its keys have before the last slash: {post-to emails}"),
 			"--to %q is not the name of a queue: %s", text, why)
 	}
 	return queue, nil
 }
+
+// sampleKeyIn returns a key like those that are generated for a queue. It stands in for the real key, which is not known yet.
+func sampleKeyIn(queue string) string { return itemname.Name{}.Keys(queue)(0) }
 
 // queueOf guesses the queue that somebody means by a key or a pattern.
 func queueOf(key string) string {
@@ -42,12 +45,13 @@ func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, file
 	if err != nil {
 		return err
 	}
-	upload := transfer.Write{Key: itemname.Name{}.Keys(queue)(0), Files: files}
+	upload := transfer.Write{Key: sampleKeyIn(queue), Files: files}
 	if item.Attachments, err = upload.Upload(ctx, a.remote, a.console); err != nil {
 		return cli.Refused(err)
 	}
-	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, queue+"/*") })
-	defer rules()
+	// The queue's rules are read in the background, for the note that says whether the queue is paused.
+	awaitRules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, queue+"/*") })
+	defer awaitRules()
 	items := []*boardpb.Item{item}
 	_, r, err := b.PostTo(ctx, queue, items, client.PostToOptions{RepostRemoved: mode.result != nil, Child: mode.child})
 	if err != nil {
@@ -61,7 +65,7 @@ func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, file
 		o := append(jsonform.Result(r), jsonform.Obj("existing", 1)...)
 		return a.console.Out.Print(render.View{Text: "posted " + r.Key + "  in an earlier attempt of this job", Names: []string{r.Key}, Object: render.From(o)})
 	}
-	defer func() { a.notePaused(rules(), slices.All(items)) }()
+	defer func() { a.notePaused(awaitRules(), slices.All(items)) }()
 	defer a.noteUnmatched(ctx, item.Key, slices.All(items))
 	return a.console.PrintWrite("posted", &boardpb.Command{}, r)
 }

@@ -16,7 +16,7 @@ type probe struct {
 	// spare hands out the connection to the first endpoint once, and is then closed.
 	spare  chan net.Conn
 	stop   func()
-	causes []error // of each endpoint; nil if one accepted
+	causes []error // why each endpoint failed; the slice is nil if any endpoint accepted
 	// took is the time until an endpoint accepted, which is about a round trip.
 	took time.Duration
 }
@@ -25,16 +25,22 @@ type probe struct {
 func runProbe(ctx context.Context, dial dialFunc, endpoints []string) *probe {
 	ctx, stop := context.WithTimeout(ctx, connectWithin)
 	p := &probe{dial: dial, first: First(endpoints), spare: make(chan net.Conn), stop: stop}
-	began, causes, accepted := time.Now(), make([]error, len(endpoints)), make(chan bool, len(endpoints))
+	began := time.Now()
+	causes := make([]error, len(endpoints))
+	accepted := make(chan bool, len(endpoints))
 	for i, addr := range endpoints {
 		go func() {
 			conn, err := dial(ctx, addr)
 			causes[i] = err
 			accepted <- err == nil
-			if i == 0 {
+			isFirst := i == 0
+			if isFirst {
 				defer close(p.spare)
 			}
-			if err == nil && (i > 0 || !p.offer(ctx, conn)) {
+			if err != nil {
+				return
+			}
+			if takenByClient := isFirst && p.offer(ctx, conn); !takenByClient {
 				_ = conn.Close()
 			}
 		}()
@@ -49,6 +55,7 @@ func runProbe(ctx context.Context, dial dialFunc, endpoints []string) *probe {
 	return p
 }
 
+// offer waits until the client takes the connection in connect, or until ctx ends.
 func (p *probe) offer(ctx context.Context, conn net.Conn) (taken bool) {
 	select {
 	case p.spare <- conn:

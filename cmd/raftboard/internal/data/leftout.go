@@ -22,9 +22,11 @@ func (a *app) mentionLeftOut(ctx context.Context, b *client.Board, pattern strin
 	if n := head.GetFiles().GetCount(); n > 0 {
 		a.console.Suggest("shared files are left out (the board has $count): {files-view}", n)
 	}
-	if answer, _, _ := b.Phases(ctx, "", 1, a.remote.Reading()); len(answer.GetPhases()) > 0 {
+	const fromStart, limit = "", 1
+	if answer, _, _ := b.Phases(ctx, fromStart, limit, a.remote.Reading()); len(answer.GetPhases()) > 0 {
 		a.console.Suggest("phases are left out: {phase-list}")
 	}
+	// Look for one message among the events that the board still keeps.
 	messages := &wirepb.EventsQuery{Kinds: []boardpb.Kind{boardpb.Kind_KIND_MESSAGE}, Limit: 1,
 		AfterRev: max(head.GetTrimmedChangeRev(), head.GetCompactedRev()), AfterWholeRev: true}
 	if answer, _, _ := b.Events(ctx, messages, a.remote.Reading()); len(answer.GetEvents()) > 0 {

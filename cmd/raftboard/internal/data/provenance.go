@@ -51,11 +51,12 @@ func (a *app) sayFirstReason(ctx context.Context, ref, reason string) error {
 	if err != nil || reason == "" {
 		return err
 	}
-	answer, _, err := b.Trace(ctx, ref, 1, 0, a.remote.Reading())
+	const limit, after = 1, 0 // only the record's own mark is needed, and none of the rows
+	answer, _, err := b.Trace(ctx, ref, limit, after, a.remote.Reading())
 	if v := answer.GetMark().GetInvalidation(); err == nil && v != nil && v.GetReason() != reason {
 		a.console.Warn("%s had invalidated it before, and that reason stays: %q", v.GetAuthor(), v.GetReason())
 	}
-	return nil // what was asked for is done
+	return nil // the invalidation has succeeded, so a failed read is no error
 }
 
 // versionRef returns KEY@VERSION. With version 0, as for a message, it returns the key alone.
@@ -141,19 +142,20 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 		if row.GetCitesIt() {
 			way = fmt.Sprintf("cited by (%d)", row.GetDistance())
 		}
-		state, e := "", row.GetEntry()
+		state := ""
+		linked := row.GetEntry()
 		switch {
 		case strings.HasPrefix(row.GetRef(), "phase:"), strings.HasPrefix(row.GetRef(), "lease:"):
 			state = "not a record of a key"
-		case e == nil:
+		case linked == nil:
 			state = "no longer kept"
 		}
 		if row.GetInvalidation() != nil {
 			state = because("invalidated", row.GetInvalidation())
 		}
-		name := strings.TrimPrefix(row.GetRef(), "kv:") // as get and the first row have it
+		name := strings.TrimPrefix(row.GetRef(), "kv:") // the command get and the first row also show a key without this prefix
 		view.Names = append(view.Names, name)
-		view.Table.Row(way, name, render.Time(e.GetWallMs()), e.GetAuthor(), state, cli.Num(e.GetRev()), e.GetSource())
+		view.Table.Row(way, name, render.Time(linked.GetWallMs()), linked.GetAuthor(), state, cli.Num(linked.GetRev()), linked.GetSource())
 	}
 	for _, row := range t.GetReaders() {
 		r := row.GetReader()

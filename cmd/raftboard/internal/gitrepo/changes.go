@@ -20,7 +20,9 @@ func StateOf(ctx context.Context, dir string) (State, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, wordsBeforePath := State{}, map[string]int{"1": 8, "u": 10, "?": 1}
+	state := State{}
+	// The first word of an entry is its kind: "1" for a changed file, "u" for an unmerged one, and "?" for an untracked one.
+	wordsBeforePath := map[string]int{"1": 8, "u": 10, "?": 1}
 	for entry := range strings.SplitSeq(out, "\x00") {
 		kind, _, _ := strings.Cut(entry, " ")
 		if commit, found := strings.CutPrefix(entry, "# branch.oid "); found {

@@ -82,7 +82,8 @@ func (d *Dirs) Remove() error { return removeLocked(d.top, d.lock) }
 func SweepDirs() {
 	// An error is ignored, because a worker needs no temporary directory for items without files.
 	entries, _ := os.ReadDir(os.TempDir())
-	prefix, ofNodes := dirsPrefix(), nodesPrefix()
+	prefix := dirsPrefix()
+	ofNodes := nodesPrefix() // the sweep also covers the directories of NewNodesDir
 	for _, entry := range entries {
 		rest, ours := strings.CutPrefix(entry.Name(), prefix)
 		ours = ours || strings.HasPrefix(entry.Name(), ofNodes)
@@ -90,7 +91,9 @@ func SweepDirs() {
 		if !ours || !entry.IsDir() || platform.IsEmptyDir(top) { // an empty one is about to be locked
 			continue
 		}
-		if lock, err := lockDir(top); err == nil || !errors.Is(err, platform.ErrLocked) && strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-") {
+		lock, err := lockDir(top)
+		locksDoNotWork := err != nil && !errors.Is(err, platform.ErrLocked)
+		if err == nil || locksDoNotWork && strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-") {
 			_ = (&Dirs{top: top, lock: lock}).Remove()
 		}
 	}

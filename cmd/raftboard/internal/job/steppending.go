@@ -9,8 +9,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// KeepPending saves a step's result while the step waits for the board. If an outage makes the worker stop the job, the
-// worker stores the result in its place. Call drop once that is no longer wanted.
+// KeepPending saves a step's result in a file while the step waits for the board. If an outage makes the worker stop the
+// job, the worker sends that result to the board on the job's behalf. drop deletes the file.
 func (d StepDir) KeepPending(lease *boardpb.LeaseRef, step *boardpb.StepValue) (drop func(), err error) {
 	drop = func() {}
 	if d == NoDir {

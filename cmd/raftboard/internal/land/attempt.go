@@ -30,9 +30,9 @@ type Task struct {
 	Env   []string
 	Log   job.Log
 	Run   func(context.Context, Place) (client.Done, error)
-	// Files uploads the files that the command has left for its result. If the command has made an offer, Files returns
-	// the files of that offer. If the upload fails, the files and the memo stay on this machine, and Kept gives both to
-	// a later attempt.
+	// Files uploads the files that the command has left for its result. If the command has sent the board a result itself
+	// (an offer), Files returns the files of that offer. If the upload fails, the files stay on this machine, together with
+	// memo, which describes the work. Kept gives both to a later attempt.
 	Files func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error)
 	Kept  func(context.Context) (_ client.Done, found bool, _ error)
 }
@@ -71,7 +71,8 @@ type attempt struct {
 	pushed      string          // the last commit that the pre-push hook has passed
 	passingRefs map[string]bool // temporary refs on the remote, to be deleted once the work has landed
 	candidate   candidate
-	lock, turn  *client.Lock // the place in the landing line (train.go), and the lock on the work's files (turns.go)
+	lock        *client.Lock // the place in the landing line (train.go)
+	turn        *client.Lock // the lock on the work's files (turns.go)
 	lostRaces   int          // conflicts with faster items, which used no attempt
 	takesTurn   bool         // the next attempt must lock the work's files first
 
@@ -89,14 +90,16 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	task.Env = b.clone.environment(task.Env)
 	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}, passingRefs: map[string]bool{}}
 	err := a.work(ctx)
-	// The failure is not the command's own, so it is marked as a failed check, which gets no extra tries. Those are meant for a
-	// provider's outage, and here they would only pay for the same work again.
+	// A failure that is not the command's own is marked as a failed check, which gets no extra tries. Extra tries are meant for
+	// a provider's outage, and here they would only pay for the same work again.
 	if !a.commandFailed {
 		err = failkind.Check(err)
 	}
 	if a.tree == nil {
 		return err
 	}
+	// The type of the error says what a later attempt does with the work. It commits uncommitted work, and runs the command again
+	// on top of mendable work.
 	if is[uncommitted](err) && ctx.Err() == nil {
 		err = a.keepUncommitted(ctx, err)
 	} else if is[mendable](err) && ctx.Err() == nil {
@@ -129,11 +132,11 @@ func (a *attempt) work(ctx context.Context) error {
 	if err != nil {
 		return a.postponeStart(ctx, err)
 	}
-	unstored, err := a.keptWork(ctx)
+	unstored, err := a.keptWork(ctx) // finished work that stayed on this machine because its upload failed, or nil
 	if err != nil {
 		return err
 	}
-	from := a.note.From
+	from := a.note.From // the work of an earlier attempt, or nil
 	needsCommand := unstored == nil && (from == nil || from.FinishedFor == "")
 	// The board granted this lease only for finishing stored work, so the command must not run. The item goes back.
 	if needsCommand && a.Lease.FinishOnly() {
@@ -171,7 +174,9 @@ func (a *attempt) work(ctx context.Context) error {
 // findStart waits for the item's turn at its files (turns.go), and returns the state of the branch from which the work starts.
 func (a *attempt) findStart(ctx context.Context, item *boardpb.Lease) (v view, err error) {
 	if from := a.note.From; from != nil {
-		a.lostRaces, a.takesTurn, a.note.Stage = from.LostRaces, from.TakesTurn, landnote.Working
+		a.lostRaces = from.LostRaces
+		a.takesTurn = from.TakesTurn
+		a.note.Stage = landnote.Working
 		if err := a.resumeReview(ctx, from); err != nil {
 			return v, err
 		}
@@ -207,7 +212,8 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	if err := a.beginReview(ctx); err != nil {
 		return err
 	}
-	a.tree.InUse, a.clearedOffer = true, true
+	a.clearedOffer = true
+	a.tree.InUse = true
 	if err := a.tree.writeRecord(); err != nil {
 		return a.postponeStart(ctx, err)
 	}
@@ -217,20 +223,21 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
 	place.Rules = rules
 	limited, cancel := a.limited(ctx)
-	stop := a.limitTurn(ctx)
-	done, ended := a.Run(limited, place)
-	stop()
+	stopTurnTimer := a.limitTurn(ctx)
+	done, runErr := a.Run(limited, place)
+	stopTurnTimer()
 	cancel()
 	// An UnfinishedError means that the command exited with 0. It may have offered its result itself, which is looked up below.
-	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
+	if _, exitedWell := errors.AsType[*job.UnfinishedError](runErr); runErr != nil && !exitedWell {
 		a.commandFailed = true
-		return ended
+		return runErr
 	}
 	item, err := a.readOwnItem(ctx)
 	switch offer := item.GetReview().GetOffer(); {
-	case err != nil || offer == nil && ended != nil:
-		a.commandFailed = ended != nil
-		return cmp.Or(ended, err)
+	// The item could not be read, or the command has neither returned a result nor offered one.
+	case err != nil || offer == nil && runErr != nil:
+		a.commandFailed = runErr != nil
+		return cmp.Or(runErr, err)
 	case offer != nil:
 		a.accept(offer, item.Lease.Owner)
 	default:
@@ -238,8 +245,9 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 		a.done = done
 	}
 	// The files are uploaded if the work lands or is kept. Doing that later, in the landing line, would hold up other items.
-	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) {
-		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), err == nil), err)
+	err = a.commit(ctx)
+	if committed := err == nil; committed || is[mendable](err) || is[uncommitted](err) {
+		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), committed), err)
 	}
 	return err
 }
@@ -280,8 +288,10 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 
 // accept takes an offer as this attempt's result. me is this worker's name.
 func (a *attempt) accept(offer *boardpb.Offer, me string) {
-	a.done, a.cites, a.offered = client.Done{Result: offer.Result, Attachments: offer.Attachments}, offer.Cites, true
-	// The results key is dropped if another worker made the offer, because only that worker may write the key.
+	a.done = client.Done{Result: offer.Result, Attachments: offer.Attachments}
+	a.cites = offer.Cites
+	a.offered = true
+	// Only the worker that made the offer may write its results key.
 	if offer.Worker == me {
 		a.done.ResultsKey = offer.ResultsKey
 	}
@@ -350,8 +360,8 @@ func (a *attempt) reportStage(ctx context.Context, stage string, problem error) 
 
 // waitThrough pauses after the n-th failure that is not the item's fault, and tells whether to try again.
 func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
-	// After repeated failures, give up the lock on the work's files. The trouble may be only this machine's, and must not block others.
 	a.reportStage(ctx, landnote.HeldUp, problem)
+	// After repeated failures, give up the lock on the work's files. The trouble may be only this machine's, and must not block others.
 	if n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil {
 		a.turn = nil
 	}

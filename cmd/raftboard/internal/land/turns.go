@@ -57,6 +57,7 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 		return err
 	}
 	a.reportStage(ctx, landnote.Waiting, nil)
+	// The first try does not wait for the locks. Each later one waits for turnWait.
 	for opts := (client.LockOptions{For: a.Lease.For()}); ; opts.Wait = turnWait {
 		var busy bool
 		if a.turn, busy, err = a.tryLock(ctx, a.turnsPath(), paths, opts); !busy {
@@ -71,8 +72,11 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 			return waitsForTurn{}
 		}
 	}
-	if err != nil || from.FinishedFor != "" {
+	if err != nil {
 		return err
+	}
+	if from.FinishedFor != "" { // the work is finished, so no command will run on these files
+		return nil
 	}
 	return a.awaitRunningChecks(ctx)
 }
@@ -90,7 +94,10 @@ func (a *attempt) awaitRunningChecks(ctx context.Context) error {
 	if len(line) == 0 {
 		return err
 	}
-	for last := line[min(len(line), a.ParallelChecks)-1].Generation; err == nil && len(line) > 0 && line[0].Generation <= last; {
+	// The landing line is ordered by generation, and its first a.ParallelChecks items are being checked. Wait until the last of
+	// those has left the line.
+	last := line[min(len(line), a.ParallelChecks)-1].Generation
+	for err == nil && len(line) > 0 && line[0].Generation <= last {
 		if err = concurrent.Sleep(ctx, 2*lineEvery); err == nil {
 			line, err = a.readLine(ctx)
 		}

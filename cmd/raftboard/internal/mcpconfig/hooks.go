@@ -29,7 +29,12 @@ func Hooks(s Server) Config {
 	always := []object{{"hooks": []object{news}}}
 	events := plain(object{"UserPromptSubmit": always, "PostToolBatch": always,
 		"PreToolUse": []object{{"matcher": "Edit|Write|MultiEdit|NotebookEdit", "hooks": []object{edit}}}})
-	return Config{jsonSyntax{}, object{"hooks": events}, func(document object) error { return combineHooks(document, events) }, hooksSwitchedOff}
+	return Config{
+		syntax:      jsonSyntax{},
+		document:    object{"hooks": events},
+		combine:     func(document object) error { return combineHooks(document, events) },
+		switchedOff: hooksSwitchedOff,
+	}
 }
 
 func hooksSwitchedOff(merged object) string {
@@ -92,10 +97,11 @@ func replaceHooks(groups, ours []any) (combined []any) {
 		hooks, _ := group["hooks"].([]any)
 		others := slices.DeleteFunc(slices.Clone(hooks), isOurHook)
 		switch {
-		case len(others) == len(hooks):
+		case len(others) == len(hooks): // the group has none of raftboard's hooks
 			combined = append(combined, value)
-		case len(others) == 0:
-			combined, ours = append(combined, ours...), nil
+		case len(others) == 0: // it has only raftboard's hooks
+			combined = append(combined, ours...)
+			ours = nil // they are added only once
 		default:
 			group["hooks"] = others
 			combined = append(combined, group)

@@ -17,11 +17,11 @@ type Spool struct {
 	Memory int
 	NoDisk func(cause error) // if set, it learns why the rest stays in memory
 
-	file   *os.File
-	noDisk bool
-	onDisk int64    // a whole number of pages
-	pages  [][]byte // what follows the file's content; all but the last are full
-	size   int64
+	file       *os.File
+	diskFailed bool     // no further page goes to the file
+	onDisk     int64    // a whole number of pages
+	pages      [][]byte // what follows the file's content; all but the last are full
+	size       int64
 
 	ahead   []byte // what Record read last, from the offset aheadAt on
 	aheadAt int64
@@ -64,7 +64,9 @@ func (s *Spool) Append(data []byte) {
 		}
 		last := &s.pages[len(s.pages)-1]
 		n := min(len(data), pageBytes-len(*last))
-		*last, data, s.size = append(*last, data[:n]...), data[n:], s.size+int64(n)
+		*last = append(*last, data[:n]...)
+		data = data[n:]
+		s.size += int64(n)
 	}
 }
 
@@ -74,19 +76,22 @@ func (s *Spool) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
+// addPage begins a new page. If the spool has outgrown Memory, it first moves the full pages to the file.
 func (s *Spool) addPage() {
-	var spare []byte
-	for len(s.pages) > 0 && s.size >= int64(s.Memory) && !s.noDisk {
+	var spare []byte // the memory of a moved page, which the new page reuses
+	for len(s.pages) > 0 && s.size >= int64(s.Memory) && !s.diskFailed {
 		if err := s.store(s.pages[0]); err != nil {
-			s.noDisk = true
+			s.diskFailed = true
 			if s.NoDisk != nil {
 				s.NoDisk(err)
 			}
 			break
 		}
 		spare = s.pages[0][:0]
-		s.pages, s.onDisk = slices.Delete(s.pages, 0, 1), s.onDisk+pageBytes
+		s.pages = slices.Delete(s.pages, 0, 1)
+		s.onDisk += pageBytes
 	}
+	// The first page starts without capacity and grows as needed. Later pages get their full size at once.
 	s.pages = append(s.pages, slices.Grow(spare, int(min(s.size, pageBytes))))
 }
 

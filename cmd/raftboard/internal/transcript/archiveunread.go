@@ -18,10 +18,10 @@ const inboxPage = 200
 // plannedMail describes the messages that transcript archive plans to remove. It shows whose inboxes may have
 // them, so that the command can warn of those that are unread.
 type plannedMail struct {
-	authors   map[uint64]string // by the number of each planned message
-	last      uint64            // the highest such number
-	mentioned map[string]bool
-	parents   map[uint64]bool // the messages that they reply to
+	authors   map[uint64]string // the author of each planned message, by the message's number
+	last      uint64            // the number of the newest planned message
+	mentioned map[string]bool   // the names that the planned messages mention
+	parents   map[uint64]bool   // the numbers of the messages that the planned messages reply to
 }
 
 func newPlannedMail() *plannedMail {
@@ -30,7 +30,8 @@ func newPlannedMail() *plannedMail {
 
 func (p *plannedMail) add(row *wirepb.ProjectRow) {
 	m := row.GetMessage()
-	p.authors[m.GetSequence()], p.last = m.GetAuthor().GetId(), max(p.last, m.GetSequence())
+	p.authors[m.GetSequence()] = m.GetAuthor().GetId()
+	p.last = max(p.last, m.GetSequence())
 	if m.GetParent() > 0 {
 		p.parents[m.GetParent()] = true
 	}

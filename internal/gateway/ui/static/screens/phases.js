@@ -35,10 +35,13 @@ function layOut(phases) {
   return { placeOf, width: (heights.length - 1) * SPACING.x + BOX.width, height: Math.max(...heights) };
 }
 
-/** An arrow that skips columns runs between their rows. @param {{x: number, y: number}} from @param {{x: number, y: number}} to */
+/**
+ * Draws an arrow between two boxes. If it skips columns, it makes a detour between two rows, so that it crosses no box.
+ * @param {{x: number, y: number}} from @param {{x: number, y: number}} to
+ */
 function arrow(from, to) {
   const gap = SPACING.x - BOX.width;
-  /** @param {number} dy */
+  /** An SVG curve that crosses the gap between two columns and moves down by `dy`. @param {number} dy */
   const bend = (dy) => `c${gap / 2} 0 ${gap / 3} ${dy} ${gap} ${dy}`;
   const detour = to.y < from.y ? -SPACING.y / 2 : SPACING.y / 2;
   const way = to.x - from.x > SPACING.x ? `${bend(detour)}H${to.x - gap}${bend(to.y - from.y - detour)}` : bend(to.y - from.y);
