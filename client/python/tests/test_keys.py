@@ -115,6 +115,13 @@ def test_a_write_warns_of_an_invalidated_source(board, caplog):
     assert "findings/b@1 rests on invalidated findings/a@1" in caplog.text
 
 
+def test_a_txn_warns_of_an_invalidated_source(board, caplog):
+    board.append("findings/a", 1)
+    board.invalidate("findings/a@1")
+    board.txn([{"append": {"key": "findings/b", "value": 2, "cites": ["findings/a@1"]}}])
+    assert "findings/b@1 rests on invalidated findings/a@1" in caplog.text
+
+
 def test_a_watch_warns_of_a_pattern_outside_the_namespaces(board, caplog):
     board.watch("typo/*")
     assert "typo/*" in caplog.text

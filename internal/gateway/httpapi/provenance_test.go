@@ -25,6 +25,20 @@ func TestAWrongFindingIsTracedToItsReaders(t *testing.T) {
 	})
 }
 
+func TestAWriteInATransactionWarnsOfAnInvalidatedSource(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c = c.with("Raftboard-As: ann")
+		const mark = `{"rests_on_invalidated":["kv:facts/a@1"]}`
+		c.call(200, "POST /append/facts/a", "1")
+		c.call(200, "PUT /keys/results/ann/a", "1")
+		c.call(200, "POST /invalidate", `{"ref":"facts/a@1","reason":"wrong host"}`)
+		c.call(200, "POST /txn", `{"ops":[{"append":{"key":"facts/b","value":2,"cites":["facts/a@1"]}}]}`).want(`{"results":[` + mark + `]}`)
+		// The gateway sends a write with this header as a transaction.
+		c.call(200, "PUT /keys/results/ann/a?cite=facts/a@1", "2", "If-Match: *").want(mark)
+	})
+}
+
 func TestEveryValueComesWithItsMark(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {

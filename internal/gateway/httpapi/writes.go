@@ -42,6 +42,7 @@ func (q *request) doGuarded(held *lease.Handle, in inLoop, guard *boardpb.Guard,
 	res, err := q.doUnder(held, in, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}})
 	if own := res.GetResults(); len(own) == 1 {
 		res.Key, res.Version, res.Late, res.Results = own[0].Key, own[0].Version, own[0].Late, nil
+		res.Mark = own[0].Mark
 	}
 	return res, err
 }

@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
@@ -197,6 +198,9 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	} else {
 		seen.Text += "The lease " + a.lasts(ctx, h, renewed) + "."
 		seen.Text += a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: h.Key, Mend: "call bb_finish again with the action save"})
+	}
+	if warning := marktext.CitationWarning(res); warning != "" {
+		seen.Text += "\nWarning: " + warning
 	}
 	return seen, nil
 }

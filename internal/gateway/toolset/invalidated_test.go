@@ -67,5 +67,9 @@ func TestAWriterIsWarnedThatItCitesAnInvalidatedRecord(t *testing.T) {
 		bob.find("findings/a", "wrong")
 		must(bob.Client.Board("").Invalidate(t.Context(), "findings/a@1", hostileText))
 		ann.call("ok", `\nWarning: findings/b@1 rests on invalidated findings/a@1`, `bb_append {"key":"findings/b","content":"so","summary":"so","cites":["findings/a@1"]}`)
+		ann.post("claims/a", `"x"`)
+		held := ann.call("ok", aLease, `bb_claim {"key":"claims/a"}`)
+		ann.call("ok", `\nWarning: results/ann/claims/a@1 rests on invalidated findings/a@1`,
+			`bb_finish {"lease":%q,"action":"save","content":"half","cites":["findings/a@1"]}`, held)
 	})
 }

@@ -22,16 +22,24 @@ func (s *Service) withMarks(ctx context.Context, c *boardpb.Command, r *boardpb.
 	if !query.NeedsMarks(r) {
 		return r
 	}
-	var b *state.Board
-	if n := s.member.Node.Load(); n != nil {
-		view, err := n.Read(ctx, node.Consistency{Kind: node.AtLeast, Board: c.Board, Rev: newestRev(r), Within: marksWait})
-		if err == nil && view.Board(c.Board) != nil {
-			b = view.Board(c.Board).For(c.Actor)
-		}
-	}
+	b := s.boardAfter(ctx, c, newestRev(r))
 	r = proto.CloneOf(r) // several waiting calls may share this result
 	query.AddMarks(b, r)
 	return r
+}
+
+// boardAfter returns the command's board as its caller may see it, once this node has applied rev. It returns nil if that takes
+// longer than marksWait, or if the board is gone.
+func (s *Service) boardAfter(ctx context.Context, c *boardpb.Command, rev uint64) *state.Board {
+	n := s.member.Node.Load()
+	if n == nil {
+		return nil
+	}
+	view, err := n.Read(ctx, node.Consistency{Kind: node.AtLeast, Board: c.Board, Rev: rev, Within: marksWait})
+	if err != nil || view.Board(c.Board) == nil {
+		return nil
+	}
+	return view.Board(c.Board).For(c.Actor)
 }
 
 func newestRev(r *boardpb.Result) uint64 {

@@ -165,7 +165,11 @@ class KeyCalls(Client):
         """
         body = encode({"guards": guards, "ops": ops})
         request = Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None)
-        return checked(await self._run(send_txn(self._session, request, ops)), self._raises)
+        answer = await self._run(send_txn(self._session, request, ops))
+        for written in answer.get("results", ()):
+            if warning := written.get("warning"):
+                log.warning("%s", warning)
+        return checked(answer, self._raises)
 
     async def invalidate(self, ref: str, reason: str = "") -> Result:
         """Mark a key, "KEY@VERSION" or "msg:17" as wrong. Its Entry shows that, as do those that cite it."""

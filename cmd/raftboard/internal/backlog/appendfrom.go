@@ -98,6 +98,9 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 		err = l.send(ctx)
 	}
 	a.console.ShowProgress("")
+	if warning := l.warning(); warning != "" {
+		a.console.Warn("warning: %s", warning)
+	}
 	if err != nil {
 		if l.added > 0 {
 			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to append the rest", l.added+l.existing, file.Len())
@@ -149,6 +152,7 @@ func (l *load) report(skipped []render.Object) error {
 	summary := render.Obj("dry_run", l.flags.post.DryRun, "rows", l.file.Len()+l.file.Repeated+done, "appended", added, "existing", l.existing,
 		"invalidated", l.invalidated, "repeated", l.file.Repeated, "done", done, "outdated", l.outdated, "skipped", skipped,
 		"other_folder", l.ofOtherFolder)
+	summary.AddSet("warning", l.warning())
 	text := cli.CountOf(added, "row")
 	addCount := func(format string, n int) {
 		if n > 0 {

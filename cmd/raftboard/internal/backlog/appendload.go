@@ -21,6 +21,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -45,6 +46,9 @@ type load struct {
 	outdated []string          // the refs of entries that came from this input, which no longer has them
 
 	ofOtherFolder []string // the refs of entries that seem to come from another folder of the same name
+
+	firstWarning string // the warning for the first appended row that rests on an invalidated record
+	warnedRows   int    // the number of such rows
 
 	rowsOfKey int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
 
@@ -236,6 +240,21 @@ func (l *load) showProgress() {
 	l.progress.Update("%d of %d rows are on the board", l.added+l.existing, l.file.Len())
 }
 
+func (l *load) noteWarning(written *boardpb.Result) {
+	if warning := marktext.CitationWarning(written); warning != "" {
+		l.firstWarning = cmp.Or(l.firstWarning, warning)
+		l.warnedRows++
+	}
+}
+
+// warning says that appended rows rest on an invalidated record, or is "". It names only one row, because all cite the same records.
+func (l *load) warning() string {
+	if l.warnedRows <= 1 {
+		return l.firstWarning
+	}
+	return l.firstWarning + "; the same goes for " + cli.CountOf(l.warnedRows-1, "other row")
+}
+
 // batch is one transaction.
 type batch struct {
 	txn    boardpb.Txn
@@ -304,6 +323,7 @@ func (l *load) send(ctx context.Context) error {
 				l.versions[written.Key] = written.Version
 				l.onBoard[b.rows[n]] = true
 				l.added++
+				l.noteWarning(written)
 			}
 		}
 		from = batches[0].rows[0]

@@ -15,6 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
 )
 
 func (a *app) txnCommand() *cobra.Command {
@@ -113,6 +114,9 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
 	for i, inner := range r.GetResults() {
 		a.console.WarnUncounted(inner)
+		if warning := marktext.WriteWarning(inner); warning != "" {
+			a.console.Warn("warning: %s", warning)
+		}
 		if attempttext.Offered(inner) {
 			a.console.Warn("offered %s; %s", inner.GetKey(), attempttext.AfterOffer)
 		}
