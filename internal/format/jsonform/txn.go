@@ -140,6 +140,10 @@ func (f *TxnInput) Txn() (*boardpb.Txn, *boardpb.Result) {
 				return nil, badTxnForm(`ops/%d/set/if_version must be a version or "*"`, i)
 			}
 		}
+		if w := op.Append; w != nil && w.IfVersion != nil && string(w.IfVersion) != "null" {
+			return nil, badRequest(fmt.Sprintf("ops/%d/append takes no if_version, because an append replaces nothing", i),
+				`leave if_version out; to append only while the key is at a version, add {"version":{"key":K,"version":N}} to guards`)
+		}
 		if d := op.Delete; d != nil && d.IfVersion != nil {
 			if *d.IfVersion == 0 { // the board would delete any version
 				return nil, badRequest(fmt.Sprintf("ops/%d/delete/if_version is 0, and a delete cannot demand that the key is absent", i),
@@ -191,10 +195,6 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 		n++
 	}
 	if w := o.Append; w != nil {
-		// An append takes no if_version. A count of 0 makes the caller refuse the operation.
-		if w.IfVersion != nil && string(w.IfVersion) != "null" {
-			return out, 0
-		}
 		out.Op = &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: w.Key, Value: w.Value, Generation: w.Generation,
 			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary, Attachments: w.Attachments.Messages()}}
 		n++

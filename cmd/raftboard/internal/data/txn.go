@@ -26,8 +26,9 @@ guard is one of:
   {"lease":{"key":K,"generation":G}}   {"absent":K}
 
 An operation is {NAME:{FIELDS}}:
-  set, append       key, value, if_version N|"*", generation, source, summary, cites,
+  set               key, value, if_version N|"*", generation, source, summary, cites,
                     for_claim {key, generation}
+  append            the fields of set, except if_version
   delete            key, if_version, generation
   claim             key, ttl_ms, takeover, max_attempts
   release           key, generation
