@@ -242,6 +242,23 @@ export function steeringTests() {
     await check("dialog");
   });
 
+  test("a full cluster names its budget, and not the board's size as its limit", async (t) => {
+    const { url, call } = await devNode(t);
+    const setBudget = (budget_bytes: string) =>
+      fetch(`${url}/v1/cluster/memory-budget`, { method: "PUT", body: JSON.stringify({ budget_bytes }) });
+    await setBudget("1MiB");
+    // The refusal of the last item leaves a few bytes of the budget unused.
+    let posts = 0;
+    for (const count of [100, 10, 1]) {
+      const items = () => Array.from({ length: count }, () => ({ key: `claims/${posts++}`, value: 1 }));
+      while (!(await call("items", { items: items() })).code);
+    }
+    const page = await open(t, `${url}/ui/#/default/now`, "");
+    await see(page, /KiB used, and the cluster's memory budget is used up/);
+    await setBudget("64MiB");
+    await see(page, /KiB of [\d.]+ MiB used/);
+  });
+
   test("below feature level 3 the older actions remain", async (t) => {
     const { url, call } = await devNode(t, "--max-feature-level", "2");
     const page = await open(t, `${url}/ui/#/default/queues`, "");

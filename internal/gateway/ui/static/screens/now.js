@@ -204,8 +204,25 @@ const countColumn = (status) => [
   "number tight",
 ];
 
-/** @param {QueueRow[]} rows @param {Counts} counts */
-const queues = (rows, counts) =>
+/**
+ * A write that would pass a budget is refused, so a full cluster stays a little below it. `raftboard status` allows the same 1 %.
+ * @param {ClusterBudget} [budget]
+ */
+const isUsedUp = (budget) => !!budget?.budget_bytes && budget.used_bytes >= 0.99 * budget.budget_bytes;
+
+/**
+ * On a full cluster, a board's limit is about its present size, so the text names the budget instead.
+ * @param {Counts} counts @param {Cluster} [cluster]
+ */
+function sizeText(counts, cluster) {
+  const size = bytes(counts.bytes);
+  if (isUsedUp(cluster?.disk)) return `${size} used, and the cluster's disk budget is used up`;
+  if (isUsedUp(cluster?.memory)) return `${size} used, and the cluster's memory budget is used up`;
+  return `${size} of ${bytes(counts.max_bytes)} used`;
+}
+
+/** @param {QueueRow[]} rows @param {Counts} counts @param {Cluster} [cluster] */
+const queues = (rows, counts, cluster) =>
   card(
     "Queues",
     [
@@ -225,7 +242,7 @@ const queues = (rows, counts) =>
     html`<small>${plural(
       counts.queues.reduce((sum, queue) => sum + itemCount(queue), 0),
       "item",
-    )} · ${bytes(counts.bytes)} of ${bytes(counts.max_bytes)} used</small>`,
+    )} · ${sizeText(counts, cluster)}</small>`,
   );
 
 /** @param {QueueRow[]} rows */
@@ -296,7 +313,7 @@ export function Now() {
   const top = [h(Fragment, { key: "overview" }, overview), h(Fragment, { key: "needs" }, needs)];
   return html`
     ${isNarrow ? top.toReversed() : top}
-    ${counts && show(loadedQueues, () => queues(rows, counts))}
+    ${counts && show(loadedQueues, () => queues(rows, counts, session.cluster))}
     ${firstSchedules(triggers.data?.triggers.filter(isSchedule) ?? [])}
     ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held, trouble.data)}`;
