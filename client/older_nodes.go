@@ -40,7 +40,7 @@ var (
 		fallback: "two commands; remembered"}
 	featureResumeFileWait = &feature{name: "resuming a wait for files", since: "feature level 2", sign: notActiveOrReused,
 		fallback: "the wait begins now"}
-	featureQueueCounts = &feature{name: "counting a queue", since: "release 0.2.0", sign: badRequest,
+	featureQueueCounts = &feature{name: "counting a queue", since: "release 0.2.0", sign: notActive, // see explainUnknownQuery
 		fallback: noFallback}
 
 	featureWorkBatch = &feature{name: "a work batch", since: "feature level 3", sign: notActive,

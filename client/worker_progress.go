@@ -110,7 +110,7 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
 	stranded := p.Queue.GetStranded()
 	switch {
-	case featureQueueCounts.missingIn(err): // a claim has accepted the pattern, so the node does not know the query
+	case featureQueueCounts.missingIn(err):
 		w.stop(&Error{cause: err, Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE,
 			Message: "the leader is too old to tell when a queue is empty",
 			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})

@@ -96,6 +96,10 @@ func TestReleasedNodesRefuseWhatIsNewWithAdvice(t *testing.T) {
 	}
 	if _, _, err := old.board().Queue(t.Context(), "claims/*", client.ReadOptions{}); oldLevel() == 1 {
 		wantNotActive(t, err, "upgrade the nodes")
+		_, err = old.try(newBinary, "work claims/none-* --until-empty -- /bin/true")
+		if err == nil || !strings.Contains(err.Error(), "the leader is too old to tell when a queue is empty") {
+			t.Errorf("got %v, want a refusal that names the cause", err)
+		}
 	} else {
 		must(t, err)
 	}
