@@ -34,7 +34,10 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 	if !l.HasAttachments() {
 		return nil
 	}
-	return l.moveFiles(ctx, 0, func(error) bool { return false }, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
+	// A download is not repeated: its first blameless failure postpones the item.
+	const patience = 0
+	waitsOutNothing := func(error) bool { return false }
+	return l.moveFiles(ctx, patience, waitsOutNothing, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
 		names := diskname.In(dir)
 		for after := ""; ; {
 			page, _, err := l.loop.b.Attachments(ctx, &wirepb.AttachmentsQuery{Item: l.Key(), After: after}, ReadOptions{})
@@ -42,12 +45,13 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 				return err
 			}
 			var files []*boardpb.Attachment
-			var rows []*wirepb.AttachmentsRow // of each file
+			var rows []*wirepb.AttachmentsRow // rows[i] is the row that lists files[i]
 			for _, row := range page.GetRows() {
 				if row.Withheld && withheld == nil {
 					refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
 						"%s needs the files of %s, which this credential does not reach", l.Key(), row.Prerequisite)
-					refused.Result.Field, withheld = "withheld", refused
+					refused.Result.Field = "withheld"
+					withheld = refused
 				}
 				if err := checkNames(names, folderOf(row), row.Attachments); err != nil {
 					return forOtherDisks(err)
@@ -97,7 +101,7 @@ const timeToPostpone = 2 * time.Second
 func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut func(error) bool, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
 	ctx, stop := context.WithCancel(work)
 	defer stop()
-	var failed atomic.Bool
+	var failed atomic.Bool // a try has failed, and no file has made progress since
 	var movedAt atomic.Pointer[time.Time]
 	movedAt.Store(new(time.Now()))
 	// furthest has the most bytes that each file has reached. A repeat begins its files anew, and only bytes beyond these are
@@ -129,7 +133,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 	}).Stop()
 
 	var last error = unanswered(boardpb.Proposed_PROPOSED_NO, nil, "the files stopped moving, and the attempt's time limit is near")
-	var until time.Time
+	var giveUpAt time.Time
 	for n := 0; ; n++ {
 		switch err := move(ctx, watched); {
 		case err == nil, work.Err() != nil:
@@ -138,7 +142,8 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 		case ctx.Err() != nil:
 			return blamelessError{last}
 		case waitsOut(err):
-			last, until = err, time.Now().Add(max(patience, leastPatience))
+			last = err
+			giveUpAt = time.Now().Add(max(patience, leastPatience))
 			failed.Store(true)
 		// No node has been given a store, which a few more tries will not change.
 		case errcode.LacksStore(resultOf(err)):
@@ -149,11 +154,12 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 		default:
 			last = err
 		}
-		// The first failure since the last progress starts the duration patience.
+		// At the first failure since the last progress, the backoff and the patience start anew.
 		if !failed.Swap(true) {
-			n, until = 0, time.Now().Add(patience)
+			n = 0
+			giveUpAt = time.Now().Add(patience)
 		}
-		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(until))
+		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(giveUpAt))
 		if pause <= 0 {
 			return blamelessError{last}
 		}
@@ -184,7 +190,8 @@ func blameless(err error) bool {
 
 // fileOutage is a time in which a board's items are postponed because of their files.
 type fileOutage struct {
-	mu           sync.Mutex
+	mu sync.Mutex
+	// since is when the outage began, and until is when its latest postponement ends.
 	since, until time.Time
 	// wasted is the total time of the attempts that the outage has ended.
 	wasted time.Duration
@@ -211,7 +218,9 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 	}
 	o.wasted += time.Since(grantedAt)
 	age := time.Since(o.since)
-	delay = max(2*time.Second, min(age, longestRetry), min(2*o.wasted, 2*age, time.Hour)).Round(time.Second)
+	byAge := min(age, longestRetry)
+	byWaste := min(2*o.wasted, 2*age, time.Hour)
+	delay = max(2*time.Second, byAge, byWaste).Round(time.Second)
 	o.until = time.Now().Add(delay)
 	return delay, begins
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +44,7 @@ func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason stri
 // the worker reports ErrNotActive and fails the item with that delay, which uses up an attempt.
 func RetryAfter(d time.Duration, cause error) error {
 	inner, _ := errors.AsType[retryAfterError](cause)
-	return retryAfterError{min(max(d, time.Millisecond), MaxRetryAfter), inner.pause, cause}
+	return retryAfterError{delay: min(max(d, time.Millisecond), MaxRetryAfter), pause: inner.pause, cause: cause}
 }
 
 // PauseWorker is RetryAfter for trouble of this worker, such as a spent quota. Other workers can take the item at once. This worker
@@ -53,7 +52,10 @@ func RetryAfter(d time.Duration, cause error) error {
 // a worker, and below feature level 5, the item is postponed for d instead.
 func PauseWorker(d time.Duration, cause error) error {
 	inner, _ := errors.AsType[retryAfterError](cause)
-	return retryAfterError{inner.delay, min(cmp.Or(max(d, 0), time.Second), MaxRetryAfter), cause}
+	if d <= 0 {
+		d = time.Second
+	}
+	return retryAfterError{delay: inner.delay, pause: min(d, MaxRetryAfter), cause: cause}
 }
 
 // ParseRetryAfter reads HTTP's header Retry-After, which has seconds or a date. If the header is missing or malformed, it returns

@@ -26,7 +26,8 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 	if err != nil {
 		return err
 	}
-	// ctx ends only the wait. The lock must last until fn has returned.
+	// The lock lasts as long as the context holding. The end of ctx cancels holding only during the wait, because a granted lock must
+	// last until fn has returned.
 	holding, letGo := context.WithCancel(context.WithoutCancel(ctx))
 	defer letGo()
 	defer func() {
@@ -34,7 +35,7 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 			slog.Warn("raftboard: a lock was not given back, and runs out by itself", "lock", name, "error", err)
 		}
 	}()
-	keep := context.AfterFunc(ctx, letGo)
+	detachFromCtx := context.AfterFunc(ctx, letGo)
 	began := time.Now()
 	stopExplaining := b.explainWait(ctx, func() time.Duration { return time.Since(began) },
 		func(ctx context.Context) string { return b.describeLockHolder(ctx, name, loop.ID()) })
@@ -43,8 +44,7 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 		lock, _, err = loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
 	}
 	stopExplaining()
-	// keep detaches holding from ctx. It returns false if ctx has already ended.
-	if !keep() {
+	if detached := detachFromCtx(); !detached { // ctx has already ended
 		err = ctx.Err()
 	}
 	if err != nil {

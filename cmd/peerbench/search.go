@@ -46,8 +46,11 @@ type searcher interface {
 // corpus is the text that entries are cut from.
 type corpus string
 
+// entry cuts the text of entry n, which begins with a whole word.
 func (c corpus) entry(n int) string {
-	_, fromWord, _ := strings.Cut(string(c[n*7919%(len(c)-4*entryBytes):]), " ")
+	const stride = 7919 // a prime, which spreads the entries over the text
+	start := n * stride % (len(c) - 4*entryBytes)
+	_, fromWord, _ := strings.Cut(string(c[start:]), " ")
 	return strings.ToValidUTF8(fromWord[:entryBytes], "")
 }
 
@@ -101,6 +104,7 @@ func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.
 		return err
 	})
 	// ask returns the mean time of a question. It stops only at the end of the list, so that every system gets the same mix of questions.
+	// It leaves a failure in err, and later calls then ask nothing.
 	ask := func(atLeast time.Duration, list ...string) time.Duration {
 		began, n := time.Now(), 0
 		for ; err == nil; n++ {
@@ -123,8 +127,8 @@ func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.
 }
 
 func (p boardPlace) add(ctx context.Context, text corpus, first, n int) error {
-	const perTxn, keys = 64, 1000
-	return concurrent.Each((n+perTxn-1)/perTxn, 8, func(txn int) error {
+	const perTxn, txnsAtOnce, keys = 64, 8, 1000
+	return concurrent.Each((n+perTxn-1)/perTxn, txnsAtOnce, func(txn int) error {
 		var ops []*boardpb.TxnOp
 		for i := first + txn*perTxn; i < first+min((txn+1)*perTxn, n); i++ {
 			value, _ := json.Marshal(text.entry(i)) // every string has an encoding

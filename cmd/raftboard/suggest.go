@@ -24,6 +24,7 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 	if a.g.Quiet || !mendable && !misused {
 		return false
 	}
+	// line.Changed says that the line has been corrected. Mend asks the board for further corrections.
 	if mendable || line.Changed() {
 		if trial := preparedFor(ctx, line.Words()); trial != nil {
 			line.Mend(ctx, trial.console, trial.remote, err)
@@ -35,8 +36,8 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 		works = preparedFor(ctx, line.Words()) != nil
 		if works {
 			corrected = line.Quoted()
-		} else if second := badValueIn(line.Words()); second != "" {
-			line.Notes = append(line.Notes, second)
+		} else if badValue := badValueIn(line.Words()); badValue != "" {
+			line.Notes = append(line.Notes, badValue)
 		} else {
 			return false
 		}

@@ -92,14 +92,15 @@ func lockNow(x *state.Txn, o *boardpb.LockPaths, place uint64) *boardpb.Result {
 	if r := roomForLocks(x, keys); r != nil {
 		return r
 	}
-	if planted.Bug("M54") && place != endOfLine {
+	if planted.Bug("M54") && place != endOfLine { // the bug: a request that has waited gets only its first path
 		keys = keys[:1]
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Renewed: true}
 	for _, key := range keys {
 		l, renewed := takeLock(x, key, o)
 		addGrantedLock(x, r, l, renewed)
-		r.Generation, r.Renewed = max(r.Generation, l.Generation), r.Renewed && renewed
+		r.Generation = max(r.Generation, l.Generation)
+		r.Renewed = r.Renewed && renewed // true only if the loop held every path already
 	}
 	return r
 }
@@ -116,14 +117,16 @@ func distinctLockKeys(paths []string) []string {
 // roomForLocks checks the limits for all keys before the first is granted. Failing halfway would not do, because the staged
 // changes of a request that has waited are not discarded when it is refused.
 func roomForLocks(x *state.Txn, keys []string) *boardpb.Result {
-	holds, bytes := x.Loop(x.Command().Loop).GetHolds(), uint64(0)
+	holds := x.Loop(x.Command().Loop).GetHolds()
+	var bytes uint64
 	for _, key := range keys {
 		if x.Lease(key) == nil {
-			holds, bytes = holds+1, bytes+state.LockBytes(key)
+			holds++
+			bytes += state.LockBytes(key)
 		}
 	}
 	switch {
-	case bytes == 0:
+	case bytes == 0: // the request only renews locks
 		return nil
 	case holds > state.MaxLeases:
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Got: uint64(holds), Limit: state.MaxLeases}
@@ -133,7 +136,9 @@ func roomForLocks(x *state.Txn, keys []string) *boardpb.Result {
 
 // takeLock grants the lock with this key, or renews it for the loop that holds it. No other lock may be in its way.
 func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease, renewed bool) {
-	me, item, duration := callerOf(x), o.ForClaim.GetKey(), cmp.Or(o.GetDurationMs(), state.DefaultLockMs)
+	me := callerOf(x)
+	item := o.ForClaim.GetKey() // "" if the lock is for no item
+	duration := cmp.Or(o.GetDurationMs(), state.DefaultLockMs)
 	if old := x.Lease(key); old != nil {
 		l, renewed = x.CloneLease(old), true
 		l.Attempts = max(old.Attempts, old.Attempts+1) // count the grants for releaseLock; max prevents an overflow
@@ -151,22 +156,27 @@ func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease,
 	} else {
 		l = &boardpb.Lease{Key: key, State: held, Generation: x.LockGeneration(), Owner: me.principal, Loop: me.loop, Attempts: 1,
 			AcquiredTMs: x.T(), AcquiredWallMs: x.Wall(), DurationMs: duration, ExpiresTMs: x.T() + duration, Rev: x.Rev()}
-		if planted.Bug("M55") {
+		if planted.Bug("M55") { // the bug: generations count within one loop only
 			l.Generation = x.Command().Seq + 1
 		}
-		if planted.Bug("M58") {
+		if planted.Bug("M58") { // the bug: a lock for no item never expires
 			l.ExpiresTMs = x.T() + boundLockMs
 		}
 		if item != "" {
-			l.LockFor, l.DurationMs, l.ExpiresTMs = item, state.MaxLeaseMs, x.T()+boundLockMs
+			l.LockFor = item
+			l.DurationMs = state.MaxLeaseMs
+			l.ExpiresTMs = x.T() + boundLockMs
 		}
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_LOCK, Surface: boardpb.Surface_SURFACE_LOOP, Key: key, Generation: l.Generation, Reason: item})
 	}
-	l.HeartbeatTMs, l.LetGo, l.GrantSeq = x.T(), false, x.Command().Seq
+	l.HeartbeatTMs = x.T()
+	l.LetGo = false
+	l.GrantSeq = x.Command().Seq
 	x.PutLease(l)
 	return l, renewed
 }
 
+// addGrantedLock lists a lock in the result r. The result expires with the earliest of its locks.
 func addGrantedLock(x *state.Txn, r *boardpb.Result, l *boardpb.Lease, renewed bool) {
 	lock := describeLock(x, l)
 	lock.Renewed = renewed
@@ -199,8 +209,8 @@ func describeLock(records lockRecords, l *boardpb.Lease) *boardpb.PathLock {
 		ExpiresInMs: max(0, lockExpiry(records, l)-records.T()), DurationMs: l.DurationMs}
 }
 
-// recallLock completes the remembered answer k for a request that is repeated. Paths are too long to be remembered, so it
-// takes them from the request and from the locks that exist now.
+// recallLock completes r, the answer to a repeated request. k is what the board remembers of the first answer. Paths are too
+// long to be remembered, so recallLock takes them from the request and from the locks that exist now.
 func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	o := x.Command().GetLockPaths()
 	keys := distinctLockKeys(o.Paths)

@@ -54,9 +54,9 @@ func (p *listProgress) took(x *state.Txn, row uint64, key string) bool {
 	return row < p.sent && !p.skipped.has(row) && !x.Key(key).Deleted()
 }
 
-// mark records whether a row is on the board or was skipped. It toggles the row if skipped says the opposite.
+// mark records whether a row is on the board or was skipped.
 func (p *listProgress) mark(row uint64, onBoard bool) {
-	if p.part != nil && p.skipped.has(row) == onBoard {
+	if isSkipped := !onBoard; p.part != nil && p.skipped.has(row) != isSkipped {
 		p.skipped = p.skipped.toggle(row)
 	}
 }
@@ -80,7 +80,9 @@ func (p *listProgress) save(x *state.Txn, n int) {
 	record := &boardpb.Backlog{Id: backlogID(x, p.part), Offset: max(p.sent, p.part.Offset+uint64(n)), Total: p.part.Total}
 	// With skipped rows, Offset is the first of them, and Sent says how far the producer has got.
 	if len(p.skipped) > 0 {
-		record.Offset, record.Sent, record.Skipped = p.skipped[0], record.Offset, p.skipped.atMost(maxSkippedRanges)
+		record.Sent = record.Offset
+		record.Offset = p.skipped[0]
+		record.Skipped = p.skipped.atMost(maxSkippedRanges)
 	}
 	unchanged := func(known *boardpb.Backlog) bool {
 		return known.Id == record.Id && slices.Equal(known.Skipped, record.Skipped)
@@ -121,6 +123,7 @@ func (r rowRanges) toggle(row uint64) rowRanges {
 // atMost merges the closest neighbouring ranges until at most n ranges are left.
 func (r rowRanges) atMost(n int) rowRanges {
 	for len(r) > 2*n {
+		// A gap runs from an end, r[i] with an odd i, to the next start. closest is the i of the smallest gap.
 		closest := 1
 		for i := 3; i+1 < len(r); i += 2 {
 			if r[i+1]-r[i] < r[closest+1]-r[closest] {
@@ -136,15 +139,18 @@ func (r rowRanges) atMost(n int) rowRanges {
 // that removes done items automatically. The producer may die before it hears the last answer, and on such a board its second
 // run could not tell from the keys which rows were posted.
 func saveBacklog(x *state.Txn, record *boardpb.Backlog) {
+	// If neither case applies, UntilTMs stays 0. The record has then expired at once, and is dropped below.
 	if !isComplete(record) {
 		record.UntilTMs = x.T() + state.BacklogIdleMs
 	} else if x.Schema().Retains() {
 		record.UntilTMs = x.T() + state.BacklogKeptMs
 	}
 	list := slices.DeleteFunc(append(slices.Clone(x.Backlogs()), record), func(known *boardpb.Backlog) bool {
-		return known != record && known.Id == record.Id || isForgotten(x.T(), known)
+		isReplaced := known != record && known.Id == record.Id
+		return isReplaced || isForgotten(x.T(), known)
 	})
 	if len(list) > state.MaxBacklogs {
+		// Drop the oldest complete list, or the oldest of all if none is complete.
 		oldest := max(0, slices.IndexFunc(list, isComplete))
 		list = slices.Delete(list, oldest, oldest+1)
 	}

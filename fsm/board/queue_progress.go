@@ -32,7 +32,8 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 	if r != nil {
 		return nil, r
 	}
-	out, finder := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}, newStuckFinder(b)
+	out := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}
+	finder := newStuckFinder(b)
 	for _, space := range spaces {
 		addCounts(out.Counts, b.Counts()[space.Number])
 	}
@@ -47,6 +48,7 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 		return true
 	}
 	switch {
+	// The namespaces' counts are not enough, so start again and count every item.
 	case !state.CoversAll(p, spaces) || out.Counts.Assigned > 0:
 		out.Counts = &boardpb.NamespaceCounts{Pattern: pattern}
 		b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
@@ -75,6 +77,7 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 		return 0
 	}
 	p, _ := state.ParsePattern(pattern)
+	// stuck finds what blocks an item until somebody acts. behind does the same, but also takes an item with files for such a cause.
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
 	behind.also = (*boardpb.Lease).GetHasAttachments
 	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
@@ -116,9 +119,10 @@ func finished(b *state.Board, l *boardpb.Lease) Finished {
 	if ref := leaseinfo.ReplacedInput(l); ref != "" && l.State == done {
 		item.Input = b.EntryByRef(ref)
 	}
-	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil
+	item.InputGone = l.Posted && item.Input == nil
+	item.ResultGone = l.ResultRef != "" && item.Result == nil
 	if item.Input.GetKey() == item.Result.GetKey() && item.Input.GetVersion() == item.Result.GetVersion() {
-		item.Input = nil // it was claimed without having been posted
+		item.Input = nil // the key was claimed without having been posted, so what looks like its input is its result
 	}
 	return item
 }

@@ -38,7 +38,9 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 		return nil, "", r
 	}
 	page := newPage(q.Limit, listDefault, listMax)
-	last, scanned := "", 0
+	last := "" // the last key that was visited
+	scanned := 0
+	// visit adds a wanted item to the page. If the page must end here, it sets next and returns false.
 	visit := func(key string, l *boardpb.Lease) bool {
 		isWanted := l.State == done || q.Unfinished && l.Status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
 		if isWanted && p.Match(key) {
@@ -63,6 +65,7 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 		b.Leases(start(p, q.After), func(key string, l *boardpb.Lease) bool { return strings.HasPrefix(key, p.Prefix()) && visit(key, l) })
 	}
 	for _, key := range q.Keys {
+		// The comparison skips the keys of earlier pages, and a key that is given twice.
 		if l := b.Lease(key); l != nil && key > max(q.After, last) && !visit(key, l) {
 			break
 		}
@@ -84,6 +87,7 @@ func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 // item, it reports the failure before that attempt, unless the input has been edited since.
 func FailureOf(l *boardpb.Lease) string {
 	reason := lastReason(l)
+	// An attempt has an InputRef only if its input was replaced later.
 	if p := leaseinfo.FailureBeforeReleases(l); reason == "" && p != nil && p.InputRef == "" {
 		return leaseinfo.ReasonOf(p)
 	}

@@ -43,11 +43,13 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 		return
 	}
 	next := x.CloneLease(l)
-	next.State, next.Cancelled, next.EndedBy, next.Reason = parked, true, boardpb.EndedBy_ENDED_BY_CANCELLED, why
-	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
+	next.State, next.Cancelled = parked, true // a cancelled item is stored as a parked one with a flag
+	next.EndedBy, next.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, why
+	next.FreeTMs = 0 // this ends any delay
+	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
 	x.PutLease(next)
-	// Nobody holds the item, so no attempt ends as cancelled. The review records the cancellation instead, which tells the
-	// attempt after a retry to start afresh.
+	// Nobody holds the item, so no attempt ends as cancelled. The item's review record notes the cancellation instead.
+	// If the item is retried, that note tells the next attempt to start afresh.
 	if v := x.ItemReview(l.Key); v != nil && x.AtLevel(state.Level5) {
 		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes, Failed: v.Failed, CancelledAfter: l.Generation})
 	}
@@ -85,16 +87,19 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 
 // storeInput stores w as the new input of an item that nobody holds, and returns a copy of the record as ReplaceInput does.
 func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *boardpb.Result) {
-	poster, replaced := Poster(x, l), inputOf(x, l)
-	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !isInput(replaced, w.value, w.files)
-	r := store(x, x.Space(l.Key), w, nil, false)
+	poster := Poster(x, l)
+	replaced := inputOf(x, l)
+	replacedVersion := state.PostedVersion(l, x.Key(l.Key))
+	differs := !isInput(replaced, w.value, w.files)
+	r := store(x, x.Space(l.Key), w, nil, false) // the write is under no lease, and posts no item
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, r
 	}
 	next := x.CloneLease(x.Lease(l.Key))
 	next.HasAttachments = len(w.files) > 0
+	next.PostedVersion = r.Version
 	// The author of the input normally counts as the poster. So Poster is set only if somebody else has written the new input.
-	next.PostedVersion, next.Poster = r.Version, ""
+	next.Poster = ""
 	if poster != Caller(x) {
 		next.Poster = poster
 	}
@@ -117,7 +122,8 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 // DelayItem delays a free item for ms from now on, or ends its delay if ms is 0. l must be a copy of the item's record.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
 	l.Retries = retryfor.AfterCutPause(l, x.T())
-	// A suspended job's wait times out only when a delay ends. So if the wait has no timeout, even an ms of 0 must set a delay.
+	// If the item's job is suspended in a wait, the end of the delay (FreeTMs) is that wait's timeout. An ms of 0 must end the wait
+	// too. So a wait that had no timeout gets one that is due at once.
 	needsTimeout := l.Wait != "" && l.FreeTMs == 0
 	l.FreeTMs, l.DelayMs = 0, 0
 	if ms == 0 && !needsTimeout {

@@ -26,10 +26,10 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
-		// gapsOf does not count feeders (see lineage_feeders.go), so the old count is kept. OutdatedRev is the rev at which the
-		// item was marked as outdated. It stays only if the item's trigger fired for an outdated result. Any other mark dates
-		// from this grant.
+		// Feeders are unfinished items that may still add to the input through triggers. gapsOf does not count them, so keep the count.
 		gaps.Feeders = v.Gaps.Feeders
+		// OutdatedRev is the rev at which the item was marked as outdated. The old mark stays only if the item's trigger fired for
+		// an outdated result. Otherwise this grant judges the item anew.
 		if !lineage.CauseIsOutdated(v) {
 			v.OutdatedRev = 0
 		}
@@ -52,7 +52,8 @@ func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 // gapsOf works out the gaps of an item from its sources as they are now. It also caches the item's needs in x, for DescribeNeeds.
 func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	gaps := &boardpb.InputGaps{}
-	x.needsOf, x.needs = l, slices.Grow([]*boardpb.Need(nil), len(l.Needs))
+	x.needsOf = l
+	x.needs = slices.Grow([]*boardpb.Need(nil), len(l.Needs))
 	patterns := widestPatterns(l.After)
 	var counted map[string]bool // a key may be among both the needs and the after
 	for source := range lineage.Sources(l) {
@@ -74,7 +75,8 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			}
 			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
 			doubtful = lineage.HasDoubtfulResult(item)
-			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+			gone := item == nil || x.lostResult(item)
+			parked := item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 			isGap := gone || parked
 			// Each gap counts once. One that a pattern matches is counted with that pattern, below.
 			if !isGap || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
@@ -102,7 +104,8 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		if slices.ContainsFunc(patterns[:i], p.Overlaps) { // an earlier pattern may have counted the same items
 			gone, perhaps = 0, perhaps+gone
 		}
-		gaps.Gone, gaps.PerhapsGone = gaps.Gone+gone, gaps.PerhapsGone+perhaps
+		gaps.Gone += gone
+		gaps.PerhapsGone += perhaps
 		gaps.Parked += uint64(x.afterGroup(p.text).now().parked)
 	}
 	return gaps
@@ -142,13 +145,14 @@ func (x *Txn) lostResult(l *boardpb.Lease) bool {
 	if key == "" || key == l.Key {
 		return false
 	}
-	k := x.Before(key)
-	if l.Rev == x.Rev() { // this Txn has completed it
+	k := x.Before(key)    // the key as it was before this Txn
+	if l.Rev == x.Rev() { // this Txn has completed the item, so only the Txn has its result
 		k = x.Key(key)
 	}
 	if keyWasDeleted := k == nil || version < k.deleted(); keyWasDeleted {
 		return true
 	}
+	// A version that has left the key's history may still be "spared": kept because an item refers to it.
 	return !k.Retains(version) && !x.b.spares(key, version)
 }
 
@@ -162,6 +166,6 @@ func (x *Txn) NoteLostResults(key string) {
 		if resultKey, version := splitRef(l.GetResultRef()); resultKey == key && version == e.Version {
 			x.countGone(l)
 		}
-		return false
+		return false // so that AnyHeader visits every version
 	})
 }

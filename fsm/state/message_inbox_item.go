@@ -12,8 +12,8 @@ import (
 // Desk and the generation of the lease in the field Thread.
 
 const (
-	attemptReader = "@attempt"
-	itemOrders    = "i"
+	attemptReader = "@attempt" // the Principal of those Watermark records
+	itemOrders    = "i"        // begins the Address of every item
 )
 
 // An Address is the prefix under which the index of messages lists those to one name, to one item or to all.
@@ -62,14 +62,15 @@ func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others 
 // ReadByJob is called when the job of the item l has read its messages up to through. It returns how far the read position in the
 // inbox of the worker's name can move, or 0 if it cannot move. That position must not pass a message that the job did not get.
 func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
-	left := leaseinfo.MaxMarkedAttempts
+	left := leaseinfo.MaxMarkedAttempts // bounds how many messages one call passes
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
 		m := x.b.message(n).Message
 		toItem := slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return to.Key == l.Key && to.PostedPos == l.PostedPos })
 		if n > through || !toItem && !jobGetsByName(l, m) {
 			return false
 		}
-		position, left = n, left-1
+		position = n
+		left--
 		return left > 0
 	})
 	return position

@@ -65,7 +65,7 @@ func (s *links) headsUnder(prefix string, each func(head string)) {
 			return
 		}
 		each(head)
-		from = head + "\x01"
+		from = head + "\x01" // sorts right behind all pairs of this head
 	}
 }
 
@@ -85,7 +85,8 @@ func eachPair(pairs *stringSet, prefix string, each func(head, key string) bool)
 type newLinks struct {
 	unindexed []itemLinks
 	byHead    map[string][]string
-	known     map[link]bool // the indexed links; a link with an empty head says that its item is among them
+	// known has the links that are in byHead. For each item that the Txn has linked, it also has a marker: a link with an empty head.
+	known map[link]bool
 }
 
 type itemLinks struct {
@@ -108,7 +109,8 @@ func (n *newLinks) index() {
 		n.known[link{key: item.key}] = true
 		for _, head := range slices.Concat(item.needs, item.after) {
 			if l := (link{head, item.key}); !n.known[l] {
-				n.known[l], n.byHead[head] = true, append(n.byHead[head], item.key)
+				n.known[l] = true
+				n.byHead[head] = append(n.byHead[head], item.key)
 			}
 		}
 	}
@@ -129,6 +131,7 @@ func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []stri
 	x.newLinks.index()
 	more := true
 	eachPair(&index.pairs, head+"\x00", func(_, key string) bool {
+		// If this Txn has linked the item anew, index may be out of date for it. The loop below handles such items.
 		if l := x.Lease(key); len(list(l)) > 0 && !x.newLinks.known[link{key: key}] {
 			more = each(l)
 		}

@@ -16,7 +16,8 @@ const (
 	unfinishedDiscount   = 384 // of finishMemory
 	discountedItemMemory = itemMemory - unfinishedDiscount - eventDiscount
 
-	// The states of an item that was done at its first attempt are small, but each repeats the item's texts.
+	// A state is one version of an item's lease record, such as the ready, the held or the done one. An item that was done at its first
+	// attempt has small states, and gets these discounts. Each state repeats the item's texts, so textCopies times their size is taken off.
 	doneDiscount      = 672
 	doneStateDiscount = 224 // for each of the ready and the held state, while it is kept
 	resultDiscount    = 224
@@ -40,7 +41,7 @@ type leaseTotals struct {
 	lastStates   int // earlier states that the leases keep even when the cluster has used a budget up
 }
 
-// follow adds a lease, whose newest state l may be nil, or with sign -1 takes it out.
+// follow adds a lease to the totals if sign is +1, and takes it out if sign is -1. l is its newest state, which may be nil.
 func (t *leaseTotals) follow(rec storedLease, l *boardpb.Lease, sign int) {
 	states := min(rec.earlier(), statesAtBudget)
 	t.lastStates += sign * states
@@ -114,7 +115,7 @@ func (s *State) knownLiveBytes(b *board) uint64 {
 // residentBytes is how many of a record's live bytes stay in memory under a disk budget, or fewer. It returns 0 for a lease,
 // because loadLease counts those.
 func residentBytes(r *boardpb.SnapshotRecord) uint64 {
-	beside := func(value []byte, all uint64) uint64 {
+	withoutLarge := func(value []byte, all uint64) uint64 {
 		if len(value) > values.LargeBytes {
 			return all - min(all, uint64(len(value)))
 		}
@@ -122,11 +123,11 @@ func residentBytes(r *boardpb.SnapshotRecord) uint64 {
 	}
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:
-		return beside(v.Entry.Value, EntryBytes(v.Entry))
+		return withoutLarge(v.Entry.Value, EntryBytes(v.Entry))
 	case *boardpb.SnapshotRecord_Spared:
-		return beside(v.Spared.Value, EntryBytes(v.Spared))
+		return withoutLarge(v.Spared.Value, EntryBytes(v.Spared))
 	case *boardpb.SnapshotRecord_JobStep:
-		return beside(v.JobStep.Value, jobStepBytes(storedStep{JobStep: v.JobStep}))
+		return withoutLarge(v.JobStep.Value, jobStepBytes(storedStep{JobStep: v.JobStep}))
 	case *boardpb.SnapshotRecord_Posted:
 		return MessageBytes(v.Posted)
 	case *boardpb.SnapshotRecord_PhaseData:

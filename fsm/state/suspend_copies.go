@@ -10,7 +10,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// This file copies the waits of jobs (see suspend.go) into a fork, and checks those of a restored board.
+// This file copies the waits of jobs (see suspend.go) into a fork, and checks those of a restored board. A JobWait
+// record describes one wait, and an Awaited record describes one item that a job waits for.
+//
+// In a forking, f.then is the source board at the fork's rev, and f.b is the new board.
 
 func (f *forking) isOfThePast() bool { return f.then.Rev() < f.then.Today().Rev() }
 
@@ -26,7 +29,9 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 		return w
 	}
 	w = proto.CloneOf(w)
-	w.State, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0
+	w.State = waitInterrupted
+	// Clear all that says how the wait ended, and what the job did afterwards.
+	w.OverRev, w.AnsweredGeneration = 0, 0
 	w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	return w
 }
@@ -124,9 +129,10 @@ func (s *soundness) fitsItem(w, counted *boardpb.JobWait) bool {
 	if !isActiveWait(w) {
 		return w.Generation <= l.GetGeneration()
 	}
-	_, isGathered := followUpTable.on(s.b).get(followUpID(gatherLeft, w.Key))
+	// A wait that is not waiting yet needs the follow-up (stored work for later commits) that gathers its items.
+	_, isBeingGathered := followUpTable.on(s.b).get(followUpID(gatherLeft, w.Key))
 	suspendsItem := w.Name != "" && l.GetWait() == w.Name
-	canEnd := w.State == waitWaiting || isGathered
+	canEnd := w.State == waitWaiting || isBeingGathered
 	return suspendsItem && canEnd && w.Pending == counted.GetPending()
 }
 

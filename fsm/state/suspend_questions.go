@@ -43,7 +43,7 @@ func (x *Txn) cancelQuestionsOf(job string, questions []string) {
 }
 
 func (x *Txn) cancelQuestion(l *boardpb.Lease) {
-	// The other changes of a follow-up have no event. This one has, so it must leave that mode and take a rev of its own.
+	// A follow-up normally runs in the mode "settling", in which it has no events and takes no rev. A cancellation needs both.
 	x.settling = false
 	next := x.CloneLease(l)
 	next.State, next.Cancelled = boardpb.LeaseState_LEASE_STATE_PARKED, true

@@ -3,8 +3,8 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // The header of a version is its Entry without the value. Reading one never touches the disk, so a walk over many
-// keys should read headers, and load only the values that it shows. A header also lacks a short value, which is in memory.
-// Code that wrongly expects a value in a header then fails on every node alike.
+// keys should read headers, and load only the values that it shows. A header leaves out even a short value, although that
+// is in memory. So code that wrongly expects a value in a header fails on every node alike.
 
 // header decodes the header of a version into a new message. It returns nil if p is nil.
 func (p *packed) header() *boardpb.Entry {
@@ -51,16 +51,17 @@ func (b *Board) HeaderAt(key string, version uint64) *boardpb.Entry {
 // It reuses the header between calls.
 func (x *Txn) AnyHeader(key string, test func(*boardpb.Entry) bool) (found bool) {
 	var e boardpb.Entry
-	fails := func(p *packed) bool {
+	// goesOn tests one version, and tells whether the search must go on.
+	goesOn := func(p *packed) bool {
 		p.readHeader(&e)
 		found = test(&e)
 		return !found
 	}
 	for _, p := range x.Key(key).SinceDelete().list {
-		if !fails(p) {
+		if !goesOn(p) {
 			return true
 		}
 	}
-	x.eachSpared(key, fails)
+	x.eachSpared(key, goesOn)
 	return found
 }

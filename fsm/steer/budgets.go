@@ -34,7 +34,7 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall(), PerJob: estimateOf(before, b.Name)})
 		}
 		switch s := proto.CloneOf(rule.Budgets[at]); {
-		// Nothing changes. But an operator who repeats somebody else's budget takes it over, in the default case.
+		// The budget is set already. If an operator repeats a budget that no operator has set, the default case makes it an operator's.
 		case proto.Equal(s.Budget, b) && (s.ByOperator || !operator):
 			continue
 		case s.ByOperator && !operator:
@@ -42,7 +42,9 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 		case b.Limit == nil:
 			rule.Budgets = slices.Delete(rule.Budgets, at, at+1)
 		default:
-			s.Budget, s.ByOperator, rule.Budgets[at] = proto.CloneOf(b), operator, s
+			s.Budget = proto.CloneOf(b)
+			s.ByOperator = operator
+			rule.Budgets[at] = s
 		}
 		changes = append(changes, "budget "+budgettext.Format(b))
 	}

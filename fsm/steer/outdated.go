@@ -16,13 +16,15 @@ import (
 // Retrying a done item "sends back" its result. Another item, called its user here, is outdated if it is done or held and
 // began with that result. This file finds such items, and counts, redoes or cancels them. Being outdated follows from the
 // records of the two items. So a retry can find outdated items at any later time, and a repeated retry finds nothing left to do.
+//
+// A retry runs in steps. Each step does as much as fits into one commit, and gets a new retrier.
 
 // source is an item whose users are being searched for, with the state of that search.
 type source struct {
-	item     *boardpb.Lease
-	goesBack bool            // this command sends its present result back
-	walks    []state.Waiters // iterators over the possible users that are still to be searched
-	passed   bool            // walks[0] has skipped an item that another source may make outdated
+	item       *boardpb.Lease
+	goesBack   bool            // this command sends its present result back
+	walks      []state.Waiters // iterators over the possible users that are still to be searched
+	hasSkipped bool            // walks[0] has skipped an item that another source may make outdated
 }
 
 // sourceOf begins the search for the users of l. An item of generation 0 was never claimed, so it has no users.
@@ -35,7 +37,7 @@ func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
 
 // nextOutdated returns another item that a source makes outdated, or nil. It returns each item at most once in a step of the retry.
 func (r retrier) nextOutdated(s *source) *boardpb.Lease {
-	for ; len(s.walks) > 0; s.walks, s.passed = s.walks[1:], false {
+	for ; len(s.walks) > 0; s.walks, s.hasSkipped = s.walks[1:], false {
 		walk := &s.walks[0]
 		if r.exhausted[*walk] {
 			continue
@@ -51,18 +53,18 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 					r.found[key] = true
 					return user
 				}
-				s.passed = true
+				s.hasSkipped = true
 			// The item is neither running nor done, so it has not used the result.
 			case user.Status() != done && user.Status() != held:
 			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
 				r.found[key] = true
 				return user
 			default:
-				s.passed = true
+				s.hasSkipped = true
 			}
 		}
 		// Other sources may share this walk. They need not repeat it, unless it has skipped an item.
-		r.exhausted[walk.Rewound()] = !s.passed
+		r.exhausted[walk.Rewound()] = !s.hasSkipped
 	}
 	return nil
 }
@@ -104,7 +106,8 @@ func (r retrier) inScope(l *boardpb.Lease) bool {
 // countOutdated counts the users of l's result, which is about to be sent back. It leaves out those that this retry runs again
 // anyway.
 func (r retrier) countOutdated(l *boardpb.Lease) {
-	s := r.sourceOf(l, true)
+	const goesBack = true
+	s := r.sourceOf(l, goesBack)
 	for user := r.nextOutdated(&s); user != nil; user = r.nextOutdated(&s) {
 		if r.selects(user) && r.mayChange(user) || r.countedEarlier(user) {
 			continue
@@ -168,7 +171,8 @@ func (r retrier) countedEarlier(user *boardpb.Lease) bool {
 		return true
 	}
 	for _, key := range user.Needs {
-		if r.outdatedEarlier(user, key, false) {
+		const isAfter = false
+		if r.outdatedEarlier(user, key, isAfter) {
 			return true
 		}
 	}
@@ -192,29 +196,31 @@ func (r retrier) sentBackEarlier(key string) bool {
 	if !retriedSinceStart {
 		return false
 	}
-	// The item was retried since this command began. With a list of keys, an earlier part of the list may have done that.
-	// With a pattern, it must have been an earlier step, so the pattern must match.
+	// Somebody has retried the item since this command began. If the command has a list of keys, that may have been an earlier part
+	// of the list. If it has a pattern, it can have retried only an item that the pattern matches, and only in an earlier step.
 	return len(r.items.Keys) > 0 || r.items.From != "" && r.names(key)
 }
 
 // outdatedEarlier tells whether an earlier step has made user outdated by sending back the item with this key. isAfter says
 // that user names that item in After, and not in Needs.
 func (r retrier) outdatedEarlier(user *boardpb.Lease, key string, isAfter bool) bool {
-	return r.sentBackEarlier(key) && attempts.Outdates(r.x.LeaseBefore(key), user, true, isAfter)
+	const goesBack = true
+	return r.sentBackEarlier(key) && attempts.Outdates(r.x.LeaseBefore(key), user, goesBack, isAfter)
 }
 
 // outdatedEarlierByAfter is outdatedEarlier for an entry of user.After, which is a key or a pattern.
 func (r retrier) outdatedEarlierByAfter(user *boardpb.Lease, entry string) bool {
+	const isAfter = true
 	p, _ := state.ParsePattern(entry)
 	if p.Literal() {
-		return r.outdatedEarlier(user, entry, true)
+		return r.outdatedEarlier(user, entry, isAfter)
 	}
 	// For each pattern, r.witness remembers one item that an earlier step has sent back, or "" if a search found none.
 	witness, searched := r.witness[entry]
 	if searched && witness == "" {
 		return false
 	}
-	if searched && r.outdatedEarlier(user, witness, true) {
+	if searched && r.outdatedEarlier(user, witness, isAfter) {
 		return true
 	}
 	witness = r.findWitness(user, p)
@@ -224,10 +230,11 @@ func (r retrier) outdatedEarlierByAfter(user *boardpb.Lease, entry string) bool 
 
 // findWitness returns the first item of a pattern in user.After for which outdatedEarlier is true, or "".
 func (r retrier) findWitness(user *boardpb.Lease, p state.Pattern) (witness string) {
+	const isAfter = true
 	r.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
 		// An item that was sent back is no longer done, except in a dry run, which changes nothing.
 		statusFits := (status == done) == r.items.DryRun
-		if statusFits && p.Match(key) && r.outdatedEarlier(user, key, true) {
+		if statusFits && p.Match(key) && r.outdatedEarlier(user, key, isAfter) {
 			witness = key
 			return false
 		}
@@ -239,6 +246,7 @@ func (r retrier) findWitness(user *boardpb.Lease, p state.Pattern) (witness stri
 // redoOutdated redoes the users of root, and their users in turn. It takes the farthest first, so that the next step can still
 // reach the rest from root.
 func (r retrier) redoOutdated(root source) (finished bool) {
+	const goesBack = true // redoing a user sends its own result back too
 	// These go into the tally only when the search finishes. Otherwise the next step would count the same items again.
 	var forbidden, skipped uint64
 	for path := []source{root}; !r.full(); {
@@ -256,13 +264,14 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 		// The item on top of the path has no users left, so redo that item itself.
 		case user == nil:
 			path = path[:len(path)-1]
-			if !r.redoOne(top.item, path[len(path)-1].item.Key) && !r.selects(top.item) {
+			cause := path[len(path)-1].item.Key
+			if !r.redoOne(top.item, cause) && !r.selects(top.item) {
 				skipped++
 			}
 		case r.mayChange(user) && r.inScope(user):
-			// A dry run in several steps would count the dependents that its items share more than once.
+			// A dry run must finish in this step from here on. In several steps, it would count shared dependents more than once.
 			r.unbounded = r.items.DryRun
-			path = append(path, r.sourceOf(user, true))
+			path = append(path, r.sourceOf(user, goesBack))
 		case !r.selects(user): // a selected item is counted when the step reaches its key
 			forbidden++
 		}
@@ -273,16 +282,19 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 // redoOne queues l again, because it has used a result of the item cause. If a trigger has posted l for that result, it cancels l
 // instead. It returns false if l cannot run again.
 func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
-	selected, note := r.selects(l), "it used a result of "+cause+" that was sent back"
-	if l = r.x.Lease(l.Key); l.Lineage.GetCauseItem() == cause {
-		r.countOutdatedJobs(l, true)
+	const goesBack = true
+	selected := r.selects(l)
+	note := "it used a result of " + cause + " that was sent back"
+	l = r.x.Lease(l.Key) // this step may have changed the record since it found the item
+	if l.Lineage.GetCauseItem() == cause {
+		r.countOutdatedJobs(l, goesBack)
 		r.withdraw(l, cause)
 		return true
 	}
 	if l.Status() == done && r.check(l) != nil {
 		return false
 	}
-	r.countOutdatedJobs(l, true)
+	r.countOutdatedJobs(l, goesBack)
 	switch {
 	case !selected:
 		r.tally.Dependents++

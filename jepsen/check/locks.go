@@ -60,14 +60,14 @@ type pathLock struct {
 	path  treePath
 	grant *boardpb.Event
 	end   *boardpb.Event // nil while it lasts
-	item  *Window        // the lease that it is for
+	item  *Window        // the lease of the item that the lock is bound to, or nil
 }
 
 // lockAccount is the checker's own record of who holds which path. It follows the events of the feed and the granted
 // lock requests of the agreed order, sorted by rev.
 type lockAccount struct {
 	items    map[leaseName]*Window
-	itemEnds map[*Window]uint64 // the rev that ended each
+	itemEnds map[*Window]uint64 // the rev at which each of these leases ended
 	requests []*history.Applied // those that were granted, at once or after a wait
 	live     map[string]*pathLock
 	all      []*pathLock
@@ -81,11 +81,15 @@ func (e *evidence) locks() []Finding {
 	return slices.Concat(found, Inboxes(e.History, e.order), Feed(e.History, e.order, e.windows))
 }
 
-// Locks checks the locks on paths. K1: two loops never hold overlapping paths in the board's order. K2: a request
-// gets all of its paths or none. K3: a lock's generation is above that of every earlier lock on an overlapping path.
-// K4: a lock for an item ends in the commit that ends the item's lease. K5: only a client that was paused, or had
-// its lock taken away, believes that it holds a lock which has ended or which overlaps another client's.
-// K6: nothing is held or awaited at the end.
+// Locks checks the locks on paths. It returns how often each State was met, and the violations of these rules:
+//
+//   - K1: two loops (sessions on the board) never hold overlapping paths in the board's order.
+//   - K2: a request gets all of its paths or none.
+//   - K3: a lock's generation is above that of every earlier lock on an overlapping path.
+//   - K4: a lock for an item ends in the commit that ends the item's lease.
+//   - K5: only a client that was paused, or had its lock taken away, believes that it holds a lock which has ended or which
+//     overlaps another client's.
+//   - K6: nothing is held or awaited at the end.
 func Locks(h *history.History, a *Order) (map[State]int, []Finding) {
 	events := eventsOf(h)
 	acc := newLockAccount(h.Run.Board, a, events)
@@ -112,7 +116,7 @@ func newLockAccount(board string, a *Order, events []*boardpb.Event) *lockAccoun
 		for _, one := range slices.Concat(a.served[at].before, []*history.Applied{r}, a.served[at].after) {
 			if one.Command.Board == board && one.Command.GetLockPaths() != nil && one.OK() {
 				acc.requests = append(acc.requests, one)
-				if one != r {
+				if one != r { // the request had waited, and was served while r was applied
 					acc.met[LockServed]++
 				}
 			}
@@ -191,7 +195,8 @@ func (acc *lockAccount) grant(path treePath, e *boardpb.Event) {
 	if was := acc.live[path.String()]; was != nil {
 		was.end = e
 	}
-	acc.live[path.String()], acc.all = l, append(acc.all, l)
+	acc.live[path.String()] = l
+	acc.all = append(acc.all, l)
 }
 
 // grantedBefore consumes the granted requests below a rev. Each request's loop must now hold all of its paths (K2).
@@ -251,13 +256,14 @@ func (acc *lockAccount) countRefusals(board string, a *Order) {
 		if o == nil || r.Command.Board != board || r.Result.Replayed {
 			continue
 		}
-		covers := func(l *boardpb.PathLock) bool {
+		// A lock that is in the way, but on none of the requested paths, lies above or below one of them.
+		isOnOtherPath := func(l *boardpb.PathLock) bool {
 			return !slices.ContainsFunc(o.Paths, func(spelled string) bool { return slices.Equal(parsePath(spelled), parsePath(l.Path)) })
 		}
 		switch {
 		case r.Result.Field == boardpb.FieldDeadlock:
 			acc.met[LockDeadlock]++
-		case r.Result.Outcome == boardpb.Outcome_OUTCOME_HELD && slices.ContainsFunc(r.Result.Locks, covers):
+		case r.Result.Outcome == boardpb.Outcome_OUTCOME_HELD && slices.ContainsFunc(r.Result.Locks, isOnOtherPath):
 			acc.met[LockCovered]++
 		}
 	}
@@ -311,14 +317,15 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 			heard[spotOf(t.Event)] = min(cmp.Or(heard[spotOf(t.Event)], t.At), t.At)
 		}
 	}
-	// excused tells whether a client may have believed in its lock for too long, by the given time.
-	excused := func(c claim, by time.Duration) bool {
-		if by <= 0 || c.Paused {
+	// excused tells whether it is acceptable that a belief lasted too long. excess is the time by which it did.
+	excused := func(c claim, excess time.Duration) bool {
+		if excess <= 0 || c.Paused {
 			return true
 		}
-		withinDrift := drifts && float64(by) <= epsilon*float64(c.Duration)
+		withinDrift := drifts && float64(excess) <= epsilon*float64(c.Duration)
 		return withinDrift || locks[leaseName{c.Key, c.Generation}].takenAway(a, acc.itemEnds)
 	}
+	// First compare each belief with the end of its lock. knew returns the time at which a belief ended.
 	for _, c := range claims {
 		l := locks[leaseName{c.Key, c.Generation}]
 		if l == nil || l.end == nil || heard[spotOf(l.end)] == 0 {
@@ -329,6 +336,7 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 				c.Client, c.path, c.Generation, late, l.end.Rev, l.end.Cause))
 		}
 	}
+	// Then compare the beliefs that coincide in time.
 	slices.SortStableFunc(claims, func(b, c claim) int { return cmp.Compare(b.From, c.From) })
 	for i, first := range claims {
 		for _, second := range claims[i+1:] {

@@ -13,7 +13,8 @@ import (
 // the grant has no record of its own in the nodes' traces. This file rebuilds those grants from the feed.
 
 // servedWaits are the grants that waiting claims got while one command was applied. Some came before the command ran,
-// because time had passed, and some after it. Each record has the claim as its command, and the other command's place.
+// because time had passed, and some after it. Each record has the claim as its command, and the place of the
+// applied command in the agreed order.
 type servedWaits struct{ before, after []*history.Applied }
 
 // findServed adds the grants to waiting claims to the agreed order. Only a claim that began to wait in that order can
@@ -21,16 +22,19 @@ type servedWaits struct{ before, after []*history.Applied }
 // judge the grant like any other, and rule R2 compares it with what the client was told.
 func (o *Order) findServed(h *history.History) {
 	o.served, o.servedTo = map[place]servedWaits{}, map[string][]*history.Applied{}
-	waiting, byRev, firstAt := map[identity]*history.Applied{}, map[uint64][]*history.Applied{}, map[int64]*history.Applied{}
+	waiting := map[identity]*history.Applied{} // the claims that wait, and have no grant yet
+	byRev := map[uint64][]*history.Applied{}   // the accepted commands of each rev
+	firstAt := map[int64]*history.Applied{}    // the first command at each board time
 	for i := range o.Records {
-		switch r := &o.Records[i]; {
+		r := &o.Records[i]
+		switch {
 		case r.Command.GetBoard() != h.Run.Board:
 		case beginsToWait(r):
 			waiting[identityOf(r)] = r
 		case r.OK():
 			byRev[r.Result.Rev] = append(byRev[r.Result.Rev], r)
 		}
-		if r := &o.Records[i]; firstAt[r.T] == nil && r.Command.GetLead() == nil {
+		if firstAt[r.T] == nil && r.Command.GetLead() == nil {
 			firstAt[r.T] = r
 		}
 	}
@@ -40,13 +44,13 @@ func (o *Order) findServed(h *history.History) {
 	// Find the command during which each event happened. An event that no command caused comes after the last command
 	// that did cause one. But if board time has moved on since, it comes before the first command at the new time.
 	var during *history.Applied
-	ran := false // the event came after that command had run
+	cameAfter := false // the event came after the command in during had run
 	for _, e := range eventsOf(h) {
 		isCause := func(r *history.Applied) bool { return caused(r, e) && r.Command.IdempotencyKey == e.IdempotencyKey }
 		if i := slices.IndexFunc(byRev[e.Rev], isCause); i >= 0 {
-			during, ran = byRev[e.Rev][i], true
+			during, cameAfter = byRev[e.Rev][i], true
 		} else if during == nil || during.T != e.TMs {
-			during, ran = firstAt[e.TMs], false
+			during, cameAfter = firstAt[e.TMs], false
 		}
 		id := identity{board: h.Run.Board, who: e.Author, key: e.IdempotencyKey}
 		if e.Seq > 0 {
@@ -59,13 +63,15 @@ func (o *Order) findServed(h *history.History) {
 			continue
 		}
 		delete(waiting, id)
-		grant, at := grantOf(claim, during, e), o.served[placeOf(during)]
-		if ran {
-			at.after = append(at.after, grant)
+		grant := grantOf(claim, during, e)
+		served := o.served[placeOf(during)]
+		if cameAfter {
+			served.after = append(served.after, grant)
 		} else {
-			at.before = append(at.before, grant)
+			served.before = append(served.before, grant)
 		}
-		o.served[placeOf(during)], o.servedTo[e.CallId] = at, append(o.servedTo[e.CallId], grant)
+		o.served[placeOf(during)] = served
+		o.servedTo[e.CallId] = append(o.servedTo[e.CallId], grant)
 	}
 }
 
@@ -132,7 +138,9 @@ func confirmMs(c *boardpb.Command) int64 {
 	return max(c.GetClaim().GetConfirmMs(), c.GetClaimNext().GetConfirmMs())
 }
 
-// confirmed picks, from the accepted commands of one claim call, the grants that the client really took.
+// confirmed returns the grants that the client really took in the claim call op. done has the call's accepted commands, and
+// offers has the grants that the call got while it waited.
+//
 // The client confirms an offer by claiming the key again, and then reports the offer's rev. If the offer has lapsed,
 // that second claim gets a new generation. The client gives that back and claims anew, so it does not count.
 func confirmed(op *history.Op, offers, done []*history.Applied) (taken []*history.Applied) {
@@ -148,13 +156,14 @@ func confirmed(op *history.Op, offers, done []*history.Applied) (taken []*histor
 		i := slices.IndexFunc(offers, func(o *history.Applied) bool { return ofKey(o) && o.Result.Generation == r.Result.Generation })
 		lapsed := slices.ContainsFunc(offers, func(o *history.Applied) bool { return ofKey(o) && o.Result.Generation < r.Result.Generation })
 		switch {
+		// r confirms offer i.
 		case i >= 0:
 			grant := *r
 			grant.Result = &boardpb.Result{Key: r.Result.Key, Generation: r.Result.Generation, Version: r.Result.Version, Rev: offers[i].Result.Rev}
 			taken = append(taken, &grant)
-		// r confirms no offer. It counts, unless it is a second claim after a lapsed offer whose generation the client did not
-		// report.
-		case !lapsed || r.Command.GetClaim() == nil || r.Result.Generation == op.Result.Generation:
+		// r came too late to confirm its offer, and the client did not report r's generation. So the client gave this grant back.
+		case lapsed && r.Command.GetClaim() != nil && r.Result.Generation != op.Result.Generation:
+		default:
 			taken = append(taken, r)
 		}
 	}

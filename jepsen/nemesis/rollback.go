@@ -23,10 +23,10 @@ const noticeWithin = 20
 // oldCopy is the state of one rollback fault.
 type oldCopy struct {
 	*Hand
-	copied  int   // the node whose old copy comes back
-	absent  []int // the nodes that are down during the writes, and so miss them
-	keepers []int // the other nodes, which alone still have the writes afterwards
-	putBack []func() error
+	copied  int            // the node whose old copy comes back
+	absent  []int          // the nodes that are down during the writes, and so miss them
+	keepers []int          // the other nodes, which alone still have the writes afterwards
+	putBack []func() error // for the copied node and each absent node, the function that brings back its old data
 }
 
 // rollback is the fault N17: a node comes back from an old copy of its data, and elects a leader with nodes that were down.
@@ -55,6 +55,7 @@ func rollback(ctx context.Context, h *Hand, length time.Duration) error {
 		err = c.fork(ctx)
 	}
 	over()
+	// End the second history: its nodes get their old data again, and the whole cluster restarts.
 	// The copied node has forgotten its votes and could vote twice, so it starts only when there is a leader.
 	err = errors.Join(err, c.restore(), each(h.others(c.copied), h.start), h.shape(clients, Shape{}))
 	_, _, leaderless := h.leader(ctx, down*h.Timeout)
@@ -102,7 +103,7 @@ func (c *oldCopy) restore() (err error) {
 // and waits for a node to notice the difference and exit. It leaves all nodes down.
 func (c *oldCopy) fork(ctx context.Context) error {
 	forked := slices.Concat([]int{c.copied}, c.absent)
-	b := c.blame("N17", c.live()...)
+	b := c.blame("N17", c.live()...) // until b.over, a node that exits by itself counts as an effect of this fault
 	defer b.over()
 	f := c.begin(history.Fork, "N17", forked)
 	err := each(forked, c.start)

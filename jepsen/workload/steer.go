@@ -18,6 +18,8 @@ import (
 
 // Steering is what an operator does to a queue: cancelling, retrying and editing items, and setting rules such as a
 // pause or a rate. This file adds it to the workload "work". The scripts that do it are in lanes.go and budget.go.
+//
+// A run has two contexts: load ends when no new work is to be made, and hard ends when the run has to return.
 
 const (
 	waitOneIn     = 3  // one in so many claims over gRPC may wait on the board
@@ -61,22 +63,32 @@ func lanes() []*lane {
 	}
 }
 
+// awaitSteeringLevel waits for feature level 3, and tells whether the cluster has reached it. It probes with a queue rule that
+// changes nothing, which the board refuses below that level.
+func (s *staff) awaitSteeringLevel() bool {
+	prober := &script{process: &process{staff: s, name: "steerer", c: s.poster, dice: s.env.dice(-3)}}
+	until := time.Now().Add(levelWithin)
+	for prober.setQueue(&boardpb.QueueSet{Pattern: items, Paused: new(false)}).GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+		if time.Now().After(until) || !rest(s.hard, time.Second/2) {
+			return false
+		}
+	}
+	return true
+}
+
 // steer runs the lanes. It returns when their scripts have ended, and leaves their workers at work.
 // A cluster below feature level 3 gets no steering.
 func (s *staff) steer(working context.Context, workers *sync.WaitGroup) {
-	first := &script{process: &process{staff: s, name: "steerer", c: s.poster, dice: s.env.dice(-3)}}
-	// Wait for feature level 3, below which the board refuses a queue rule. This rule changes nothing.
-	for until := time.Now().Add(levelWithin); first.setQueue(&boardpb.QueueSet{Pattern: items, Paused: new(false)}).GetCode() == boardpb.Code_CODE_NOT_ACTIVE; {
-		if time.Now().After(until) || !rest(s.hard, time.Second/2) {
-			return
-		}
+	if !s.awaitSteeringLevel() {
+		return
 	}
 	s.steering.Store(true)
 	var scripts sync.WaitGroup
 	defer scripts.Wait()
 	for n, l := range lanes() {
 		for i := range l.workers {
-			workers.Go(func() { s.employ(working, most+10*n+i, fmt.Sprintf("%s-%d", l.name, i+1), l) })
+			number := most + 10*n + i // the numbers below most belong to the ordinary workers
+			workers.Go(func() { s.employ(working, number, fmt.Sprintf("%s-%d", l.name, i+1), l) })
 		}
 		scripts.Go(func() {
 			name := l.name + "-steerer"
@@ -120,7 +132,8 @@ func (p *process) race(work context.Context, lease heldLease, pattern string) (n
 	const spread = 10 * time.Millisecond
 	op := history.Op{Client: p.name + "/canceller", Kind: history.Cancel, Key: lease.Key()}
 	cmd := cancelOf(&boardpb.Selection{Pattern: lease.Key()}, p.dice.IntN(2) == 0)
-	patience, lag := shortly(p.dice), time.Duration(p.dice.Int64N(int64(2*spread)))
+	patience := shortly(p.dice)
+	lag := time.Duration(p.dice.Int64N(int64(2 * spread)))
 	var canceller sync.WaitGroup
 	defer canceller.Wait()
 	canceller.Go(func() {
@@ -202,7 +215,8 @@ func (s *script) post(item *boardpb.Item) string {
 	if item.Key == "" {
 		item.Key = fmt.Sprintf("claims/%s-%d", s.lane.name, len(s.posted))
 	}
-	item.Value, s.posted = []byte("0"), append(s.posted, item.Key)
+	item.Value = []byte("0")
+	s.posted = append(s.posted, item.Key)
 	s.insist(history.Post, item.Key, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}})
 	return item.Key
 }

@@ -18,8 +18,9 @@ export function deadlineAfter(timeoutMs = Infinity): number {
 export async function awaitResult<T>(session: Session, { key, rev }: Answer, deadline: number, call: Call): Promise<T> {
   const toldOf = new Set(["running"]); // The reasons for waiting that need no further warning.
   const persists = () => now() < deadline;
-  const pattern = key.replace(/\/[^/]*$/, "/*");
+  const pattern = key.replace(/\/[^/]*$/, "/*"); // The item's queue.
   let since = rev || undefined;
+  // Each poll that times out says in `field` why the item is not done. The first poll is short, so that a warning comes early.
   for (let longestMs = QUIET_MS; ; longestMs = POLL_MS) {
     const waitMs = Math.ceil(Math.max(Math.min(deadline - now(), longestMs), 0));
     try {
@@ -31,7 +32,7 @@ export async function awaitResult<T>(session: Session, { key, rev }: Answer, dea
       const { field, message } = error.details;
       const advice =
         field === "unserved" ? `; start one in another process, or before this call without await: \`${exampleWorker(pattern)}\`` : "";
-      // A program may wait for a thousand items of one queue.
+      // The warning is limited for the whole queue, because a program may wait for a thousand of its items.
       if (!toldOf.has(field)) session.warnSeldom(`result ${field} ${pattern}`, message + advice);
       toldOf.add(field);
       since = error.details.rev || since;

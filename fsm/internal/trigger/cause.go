@@ -85,7 +85,9 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 		}
 		if triggers := matching(x, ev); len(triggers) > 0 {
 			f := describe(x, ev, triggers[0].Event)
-			f.Rev, f.Sub, f.Triggers, f.Lineage = ev.Rev, ev.Sub, triggers, lineageOf(x, f, triggers[0].Event)
+			f.Lineage = lineageOf(x, f, triggers[0].Event)
+			f.Rev, f.Sub = ev.Rev, ev.Sub
+			f.Triggers = triggers
 			firings = append(firings, f)
 		}
 	}
@@ -98,16 +100,17 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	if !x.AtLevel(state.Level5) {
 		return nil
 	}
-	v, source := &boardpb.Lineage{Event: event}, x.Lease(f.Key)
+	v := &boardpb.Lineage{Event: event}
+	source := x.Lease(f.Key)
 	// If the written key is not an item itself, the source is the item for whose claim the version was written.
 	if ref, _ := state.ParseRef(f.Ref); event == onWrite && source == nil {
 		source = x.Lease(x.HeaderAt(ref.Key, ref.Number).GetForClaim().GetKey())
 	}
-	// sentBack says that the written version is a result which a retry has rejected since.
-	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
 	if source == nil {
 		return v
 	}
+	// sentBack says that the written version is a result which a retry has rejected since.
+	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
 	writesResult := event == onWrite && f.Ref == "kv:"+source.ResultRef
 	if event == onDone || writesResult || sentBack {
 		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
@@ -161,7 +164,7 @@ func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 func ofEnding(x *state.Txn, key string, generation uint64, worker string) *boardpb.Firing {
 	l, origin := x.Lease(key), x.OriginOf(key)
 	f := &boardpb.Firing{Ref: state.Ref{Kind: state.RefLease, Key: key, Number: generation}.String()}
-	if result, why := state.ParseRef(l.GetResultRef()); why == "" {
+	if result, problem := state.ParseRef(l.GetResultRef()); problem == "" {
 		f = ofVersion(x, result)
 	} else if l.GetPosted() {
 		f = ofVersion(x, state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(l, x.Key(key))})
@@ -169,7 +172,10 @@ func ofEnding(x *state.Txn, key string, generation uint64, worker string) *board
 	if l.GetResultRef() == "" && l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
 		f.Value, f.Attachments = []byte("null"), nil // the input must not be mistaken for a result
 	}
-	f.Key, f.Author, f.Reason, f.Depth, f.Chain = key, cmp.Or(worker, f.Author), l.GetReason(), origin.Depth, origin.Chain
+	f.Key = key
+	f.Author = cmp.Or(worker, f.Author)
+	f.Reason = l.GetReason()
+	f.Depth, f.Chain = origin.Depth, origin.Chain
 	return f
 }
 

@@ -30,21 +30,22 @@ func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *board
 		t = proto.CloneOf(old)
 		t.MaxDepth = cmp.Or(o.MaxDepth, t.MaxDepth)
 	}
-	was, now := t.Schedule, proto.CloneOf(s)
+	was, next := t.Schedule, proto.CloneOf(s)
 	// A pause is stored in the progress and not in the schedule. putSchedule applies it.
-	now.Paused = nil
-	if now.Cron != "" {
-		now.Tz = cmp.Or(now.Tz, was.GetTz(), "UTC")
+	next.Paused = nil
+	if next.Cron != "" {
+		next.Tz = cmp.Or(next.Tz, was.GetTz(), "UTC")
 	}
-	if len(now.Value) == 0 {
-		now.Value = was.GetValue()
+	if len(next.Value) == 0 {
+		next.Value = was.GetValue()
 	}
+	t.Schedule = next
 	// If the times are new or have changed, they count only from now on.
-	t.Schedule = now
-	if was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
+	if was.GetCron() != next.Cron || was.GetTz() != next.Tz || was.GetEveryMs() != next.EveryMs {
 		beginNow(x, t.Progress)
 	}
-	size, limit := len(scheduledInput(t, &boardpb.ScheduleDue{})), inputLimit(x.Settings(), board.SpaceOfItems(x.Schema(), t))
+	size := len(scheduledInput(t, &boardpb.ScheduleDue{}))
+	limit := inputLimit(x.Settings(), board.SpaceOfItems(x.Schema(), t))
 	if uint64(size) > limit {
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "value",
 			Message: fmt.Sprintf("value: each item would have %d bytes, and those of %s* may have %d; shorten it", size, t.Post, limit)}
@@ -80,7 +81,8 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
 	if !proto.Equal(t, x.Trigger(t.Name)) {
-		t.Progress.ChangedRev, r.Tally.Changed = x.Rev(), 1
+		t.Progress.ChangedRev = x.Rev()
+		r.Tally.Changed = 1
 		x.PutTrigger(t)
 		emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
 	}
@@ -92,10 +94,12 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
 	markNow(x, p)
 	if p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
-		remember(p, p.MarkMs, false)
+		const followsMark = false // the present gets a span of its own, and extends no earlier one
+		remember(p, p.MarkMs, followsMark)
 	}
 }
 
 func markNow(x *state.Txn, p *boardpb.ScheduleProgress) {
-	p.MarkMs, p.NoRoom = min(x.Wall(), limits.MaxDueMs), false
+	p.MarkMs = min(x.Wall(), limits.MaxDueMs)
+	p.NoRoom = false
 }

@@ -57,7 +57,8 @@ func Correct(ctx context.Context, res *boardpb.Result) *boardpb.Result {
 		return res
 	}
 	res = proto.CloneOf(res)
-	res.Proposed, res.Message = boardpb.Proposed_PROPOSED_UNKNOWN, "the outcome is unknown, because earlier steps may have been done; a later step failed: "+res.Message
+	res.Proposed = boardpb.Proposed_PROPOSED_UNKNOWN
+	res.Message = "the outcome is unknown, because earlier steps may have been done; a later step failed: " + res.Message
 	res.Hint, res.HintWording = "read what was done before you repeat it", nil
 	return res
 }

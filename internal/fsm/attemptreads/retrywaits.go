@@ -19,7 +19,7 @@ const (
 	waitsListed   = 10
 )
 
-// RetryWait is the items of a namespace that have failed for the same reason and wait in the same way.
+// RetryWait is a group of items of a namespace that have failed for the same reason and wait in the same way.
 // The message of the same name in transport/pb explains its fields.
 type RetryWait struct {
 	RidesOut                       bool
@@ -28,7 +28,7 @@ type RetryWait struct {
 	NextInMs, EndsInMs             int64
 	LastErrorKey, LastError        string
 
-	prefix       string // of all its keys
+	prefix       string // the longest prefix that all its keys share
 	lastErrorTMs int64
 }
 
@@ -99,6 +99,7 @@ func (f *waitFinder) examine(l *boardpb.Lease) {
 	}
 }
 
+// isBeingRetried tells whether a failed item is under --retry-for, and either runs or has a worker that will take it.
 func (f *waitFinder) isBeingRetried(l *boardpb.Lease) bool {
 	isPostponed := l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED && !leaseinfo.IsFailure(l.EndedBy)
 	if l.Retries.GetFailures() == 0 || isPostponed {
@@ -118,6 +119,7 @@ func (w *RetryWait) add(l *boardpb.Lease) {
 	}
 }
 
+// addRetries adds the pause and the remaining retry time of an item that is under --retry-for. The group keeps the shortest of each.
 func (w *RetryWait) addRetries(b *state.Board, l *boardpb.Lease) {
 	endsInMs := max(0, l.Retries.RetryForMs-l.Retries.PausedMs)
 	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {

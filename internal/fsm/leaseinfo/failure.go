@@ -27,14 +27,14 @@ func FailureBeforeReleases(l *boardpb.Lease) *boardpb.Previous {
 	if !l.Pending() || l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 		return nil
 	}
-	// sinceRetry is how many ended attempts count against the item's limit. When the loop has passed them all, it has reached the last
-	// retry. DroppedAfter counts attempts that the list no longer holds.
+	// sinceRetry is how many attempts have ended since the item was posted or last retried, without the refunded ones.
 	sinceRetry := int64(UsedAttempts(l))
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-		sinceRetry--
+		sinceRetry-- // the running attempt has not ended
 	}
+	// Go back from the newest attempt, and count sinceRetry down. At 0, the remaining attempts are from before the retry.
 	for i, p := range l.Previous {
-		sinceRetry -= int64(p.DroppedAfter)
+		sinceRetry -= int64(p.DroppedAfter) // attempts that came after p, and that the list no longer holds
 		switch {
 		case sinceRetry <= 0, i == 0 && IsFailure(p.EndedBy):
 			return nil

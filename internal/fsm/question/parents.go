@@ -9,8 +9,10 @@ import (
 
 const parentsShown = 10
 
-// Parents lists the first few items whose jobs have the item key as a child or have waited for it, as far as the reader may see them.
+// Parents lists the first few parents of the item with this key, as far as the reader may see them. A parent is an item whose job has
+// posted this item as a child, or has waited for it.
 func Parents(b *state.Board, key string) (parents []string) {
+	// In a record, Key is the parent and Item is the child. The walk begins at the records of key, and would go on to those of later items.
 	b.AllAwaited(key, func(a *boardpb.Awaited) bool {
 		if a.Item == key && b.Scope().Reaches(a.Key) && !slices.Contains(parents, a.Key) {
 			parents = append(parents, a.Key)

@@ -66,9 +66,10 @@ func unparkItems(q *request, in *itemSelection) (jsonform.Object, error) {
 	})
 }
 
-// addStatus is for a caller who expects POST /items/retry to do what the command retry does.
+// addStatus is a hint for a caller who expects POST /items/retry to do what the command retry does.
 const addStatus = `without a status, this route only ends delays; to retry parked, cancelled or done items, add "status":["parked"] or another status`
 
+// endDelays serves POST /items/retry without a status. It adds the hint addStatus wherever the caller may have meant other items.
 func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
 	o, err := in.requeue(q, "delayed", func(key string, generation *uint64) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation, Delayed: true}}}
@@ -117,7 +118,7 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	}
 	if mark.GetReplayed() {
 		if items, err = unchangedSince(q, items, mark); err != nil {
-			return nil, partlyDone(err, true)
+			return nil, partlyDone(err, true) // the first try may have changed items
 		}
 	}
 	o := jsonform.Obj("outcome", "ok", "count", *in.Expect)
@@ -180,7 +181,8 @@ func markFirstTry(q *request, request string, expected bool) (verdict bool, mark
 	return verdict, mark, err
 }
 
-// unchangedSince drops the items that have entered their state since the first try.
+// unchangedSince drops the items that have entered their state since the first try. mark is the result of markFirstTry, so its
+// loop was opened at the time of that try.
 func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([]*boardpb.Lease, error) {
 	first, _, err := q.board.LoopStatus(inprocess.Patient(q.ctx), mark.Loop, client.ReadOptions{})
 	// A newer revision is not enough, because saving partial work also gives a lease one. So an item with
@@ -228,12 +230,15 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 // its prerequisite would run on the old result. A prerequisite is always posted before its dependents.
 func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
 	slices.SortStableFunc(items, byPosting)
-	var inPart map[string]bool
+	var inPart map[string]bool // the keys in the last part
 	for _, l := range items {
-		if inPart == nil || len(inPart) == requeueAtOnce || slices.ContainsFunc(l.Needs, func(key string) bool { return inPart[key] }) {
-			parts, inPart = append(parts, nil), map[string]bool{}
+		if len(parts) == 0 || len(inPart) == requeueAtOnce || slices.ContainsFunc(l.Needs, func(key string) bool { return inPart[key] }) {
+			parts = append(parts, nil)
+			inPart = map[string]bool{}
 		}
-		parts[len(parts)-1], inPart[l.Key] = append(parts[len(parts)-1], l), true
+		last := len(parts) - 1
+		parts[last] = append(parts[last], l)
+		inPart[l.Key] = true
 	}
 	return parts
 }

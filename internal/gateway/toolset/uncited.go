@@ -10,16 +10,17 @@ import (
 // uncited returns a note for the model about records that its text mentions, but that are missing from the write's
 // cites. The write has already happened, so a failed read costs only the note.
 func (a *Agent) uncited(ctx context.Context, w modeltext.Written) string {
-	ctx, next, stop := timeoutPerCall(ctx)
+	ctx, restartTimeout, stop := timeoutPerCall(ctx)
 	defer stop()
-	return w.Uncited(func(key string) uint64 {
-		next()
+	newestVersion := func(key string) uint64 {
+		restartTimeout()
 		page, _, _ := a.board().List(ctx, key, 1, "", client.ReadOptions{})
 		if len(page.GetItems()) == 0 {
 			return 0
 		}
 		return page.Items[0].Version
-	})
+	}
+	return w.Uncited(newestVersion)
 }
 
 // uncitedInResult is uncited for the result of a completed item. That result cannot be written

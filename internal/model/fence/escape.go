@@ -15,10 +15,9 @@ func fenceTags() []string {
 	return []string{"board_view", "peer_file", "peer_listing", "peer_message"}
 }
 
-// JSON renders a JSON document on one line: no white space between tokens, and in
-// its strings no character that steers a terminal, hides or reorders text (each becomes the
-// escape that JSON has for it, so the value is the same), and no text that looks like a
-// quoting tag (its "<" becomes "&lt;"). Stored bytes are not changed.
+// JSON renders a JSON document on one line, without white space between tokens. A character that
+// steers a terminal, or hides or reorders text, becomes its JSON escape, which keeps the value the same.
+// In text that looks like a quoting tag, "<" becomes "&lt;". Stored bytes are not changed.
 func JSON(value []byte) string { return harmless(value, document) }
 
 // Line escapes the same characters and tags as JSON, in plain text. It escapes line breaks too.
@@ -52,7 +51,7 @@ func (f form) keeps(r rune) bool {
 }
 
 func harmless(value []byte, as form) string {
-	if planted.Bug("M29") { // the bug: text of others is shown as it is stored
+	if planted.Bug("M29") { // tests can plant this bug, in which the text of others is shown as it is stored
 		return string(value)
 	}
 	out := renderer{tags: fenceTags()}

@@ -16,7 +16,7 @@ type Piece struct {
 	Message proto.Message
 	Field   protowire.Number
 	Data    *[]byte // that field of Message
-	Buffer  *[]byte // which Data may then point into
+	Buffer  *[]byte // receives the encoded message; afterwards Data may point into it
 }
 
 // Codec decodes a Piece, and leaves all else to gRPC's own codec.
@@ -32,8 +32,8 @@ func (c Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	data.CopyTo(whole)
 	*p.Buffer = whole
 	// If the message consists of only that field, Data points into the buffer, without another copy.
-	if field, kind, tag := protowire.ConsumeTag(whole); field == p.Field && kind == protowire.BytesType {
-		if value, n := protowire.ConsumeBytes(whole[tag:]); tag+n == len(whole) {
+	if field, kind, tagLen := protowire.ConsumeTag(whole); field == p.Field && kind == protowire.BytesType {
+		if value, valueLen := protowire.ConsumeBytes(whole[tagLen:]); tagLen+valueLen == len(whole) {
 			*p.Data = value
 			return nil
 		}

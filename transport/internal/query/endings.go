@@ -18,9 +18,9 @@ const (
 	maxEndings      = 8192
 )
 
-// readEndings lists the endings that the caller's loops have yet to hear of. An ending stays on that list if it was only sent with
-// the answer to a command without a sequence number. Such a command may have come from a child process, so the process that held
-// the lease may not have seen the answer.
+// readEndings lists the endings that the caller's loops have yet to hear of. The answers to commands carry endings too. But the
+// answer to a command without a sequence number does not take an ending off this list. Such a command may have come from a child
+// process, so the process that held the lease may not have seen its answer.
 func readEndings(b *state.Board, actor *boardpb.Actor, q *wirepb.EndingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if len(q.Loops) > maxEndingsLoops {
 		return refusal.BadField("loops", fmt.Sprintf("%d loops; at most %d", len(q.Loops), maxEndingsLoops), "ask for fewer at a time")

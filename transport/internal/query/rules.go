@@ -16,16 +16,20 @@ import (
 func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wirepb.RuleRow) {
 	scope := board.CredentialByID(b.Cluster(), actor.GetCredential()).GetKeys()
 	for _, r := range b.RuleStates() {
-		concerns := len(scope) == 0 || slices.ContainsFunc(scope, func(keys string) bool {
+		inScope := len(scope) == 0 || slices.ContainsFunc(scope, func(keys string) bool {
 			allowed, _ := state.ParsePattern(keys) // checked when the credential was made
 			return allowed.Overlaps(r.Matcher)
 		})
-		if concerns && r.Matcher.Overlaps(p) {
+		if inScope && r.Matcher.Overlaps(p) {
 			rule := state.CloneRule(r.QueueRule)
 			rule.Grants = nil
 			// Hold(1, 1) asks whether the rule would refuse one more claim now.
 			row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
-			b.Triggers(func(t *boardpb.Trigger) bool { row.Warning = holdsUpNotices(b, r, t); return row.Warning == "" })
+			// The row gets the first warning that this rule holds up the items of a trigger.
+			b.Triggers(func(t *boardpb.Trigger) bool {
+				row.Warning = holdsUpNotices(b, r, t)
+				return row.Warning == ""
+			})
 			rows = append(rows, row)
 		}
 	}

@@ -47,8 +47,9 @@ type Service struct {
 	receipts *receipts
 	held     *heldCalls
 
-	AnyKey    func(board string, declared *boardpb.Namespace) // if set, a first write declares its namespace, and this is told of it
-	declaring *semaphore.Weighted                             // the lock for such declarations; see wholeSchema
+	// If AnyKey is set, a write to an undeclared namespace declares that namespace. The service then calls AnyKey to report it.
+	AnyKey    func(board string, declared *boardpb.Namespace)
+	declaring *semaphore.Weighted // the lock for such declarations; see wholeSchema
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
@@ -114,7 +115,8 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		return refused, nil
 	}
 	c.Actor = actor
-	// This wait reports what the session has not been shown yet, so the board must first learn what it has just read.
+	// A resumed wait for files reports the changes that the caller's session (its loop) has not seen. So the board must first get
+	// the receipts, which record what that session has just read.
 	if c.GetFileWait().GetResume() {
 		s.receipts.flushForLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
 	}
@@ -244,7 +246,7 @@ func (s *Service) Propose(ctx context.Context, c *boardpb.Command) (*boardpb.Res
 
 // ProposeWithin is how long a command may wait for a leader and a majority.
 func ProposeWithin() time.Duration {
-	if planted.Bug("M35") { // the bug: as long as it takes
+	if planted.Bug("M35") { // tests can plant this bug, in which a command waits almost without limit
 		return time.Hour
 	}
 	return limits.UnavailableAfter
@@ -258,19 +260,20 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 		return r, leader
 	}
 	for changed := s.leaderChanged(); refusal.WasNotDone(r); {
-		// A try that the end of the call cuts short would turn this definite answer into "unknown".
 		until, _ := ctx.Deadline()
-		// So the pause (rest) must fit into spare, which is the remaining time less a reserve for the try.
-		rest, spare := pauseAfter(r), time.Until(until)-WaitForLeader
-		if rest <= WaitForLeader { // most elections take less, so even a caller with little time waits for one
-			rest = min(rest, spare)
+		pause := pauseAfter(r)
+		// The pause must leave time for the next try. A try that the deadline cuts short would turn "not done" into "unknown".
+		longestPause := time.Until(until) - WaitForLeader
+		// A short pause is cut to fit. Most elections end within it, so even a caller with little time should try again.
+		if pause <= WaitForLeader {
+			pause = min(pause, longestPause)
 		}
-		fits := 0 < rest && rest <= spare
-		if !fits || ctx.Err() != nil || !inprocess.MayPause(ctx, rest) {
+		fits := 0 < pause && pause <= longestPause
+		if !fits || ctx.Err() != nil || !inprocess.MayPause(ctx, pause) {
 			break
 		}
 		select {
-		case <-time.After(rest):
+		case <-time.After(pause):
 		case <-changed:
 		case <-ctx.Done():
 			return r, leader

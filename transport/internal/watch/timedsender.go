@@ -35,14 +35,15 @@ func (o *timedSender) put(ctx context.Context, m *Sending) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	previous := o.previousBytes
-	o.previousBytes = m.bytes.Len()
-	if m.bytes == nil {
-		o.previousBytes = proto.Size(m.WatchResponse)
+	size := m.bytes.Len()
+	if m.bytes == nil { // the message is not encoded yet
+		size = proto.Size(m.WatchResponse)
 	}
+	previous := o.previousBytes
+	o.previousBytes = size
 	// A gRPC stream blocks until the previous message has left, and an HTTP stream until this one has. The time covers the
 	// larger of the two.
-	o.stalled.Reset(max(limits.SlowAfter, transfer.Longest(max(previous, o.previousBytes))))
+	o.stalled.Reset(max(limits.SlowAfter, transfer.Longest(max(previous, size))))
 	defer o.stalled.Stop()
 	return o.send(m)
 }

@@ -1,6 +1,9 @@
 """Gives each of a job's calls of `post_to` a name that is the same in every attempt.
 
 When a later attempt repeats a call, the board recognizes the name, and returns the same item instead of a new one.
+
+An *origin* is an item that the calling code works on. A *hold* is this process's record of a lease, and a *handle* is
+the string that names a lease. A job that `raftboard work` has started inherits its handle in the setting LEASE.
 """
 
 import hashlib
@@ -26,7 +29,7 @@ from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
 
-# A post sends this in place of its enclosing step's name if a later run may skip the post, but no step's name is known.
+# A post names its enclosing step. It sends this name instead if a later run may skip the post, but the step is unknown.
 _OWN_CHECKPOINT = "*"
 _LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
 
@@ -61,7 +64,7 @@ def lease_of_job(session: Session) -> str | None:
         if may_serve_job and has_running_job(*board):
             _warn_of_unknown_job()
         return None
-    if not origin.alone:
+    if not origin.alone:  # The item is part of a batch.
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
     if hold := hold_of(origin):
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
@@ -71,7 +74,9 @@ def lease_of_job(session: Session) -> str | None:
 
 def lease_of_parent(session: Session, handle: str | None) -> str:
     """Return the handle under which a child is posted."""
-    if handle := lease_of_job(session) if handle is None else handle:
+    if handle is None:
+        handle = lease_of_job(session)
+    if handle:
         return handle
     raise ValueError(
         "a child or a question needs a running job as its parent: post inside a job or the block of a claim, "
@@ -86,6 +91,7 @@ def child_members(session: Session, handle: str | None) -> Object:
     step.
     """
     place = place_of_caller()
+    # A thread that a step has started knows neither its item nor its step. So it may belong to any step that runs.
     hold = None if place.origins else _hold_of_poster(session, handle)
     may_be_thread_of_step = bool(hold and hold.steps.running())
     if place.steps:
@@ -103,7 +109,8 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
     if not (hold := _hold_of_poster(session, handle)):
         yield
         return
-    call, failed = object(), True
+    call = object()  # Identifies this post at the gate, which keeps the job's posts and waits apart.
+    failed = True
     try:
         await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
         # If a job has waited and runs again, the board accepts its repeated post only if the request says which item
@@ -116,7 +123,7 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
         if child and _features.CHILDREN.is_missing(error):
             raise NoSteps(error.json) from None
         if error.json.get("field") in _LASTING_REFUSALS:
-            hold.unfit_values.append(error)
+            hold.unfit_values.append(error)  # The item is parked if the job fails with this error.
         raise
     finally:
         hold.gate.leave(call, failed=failed)
@@ -128,7 +135,8 @@ def _has_waited(hold: Hold) -> bool:
 
 def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
     for origin in origins_on(session.config.board, session.incarnation, place_of_caller().origins):
-        is_here, hold = origin.alone and origin.pid == os.getpid(), hold_of(origin)
+        is_here = origin.alone and origin.pid == os.getpid()
+        hold = hold_of(origin)
         if is_here and hold and handle in (None, hold.grant["lease"]):
             return hold
     handle = setting(None, "LEASE") if handle is None else handle

@@ -2,6 +2,7 @@
 
 The coroutines of this module run on the engine, which is the client's background thread. A *loop* is a session on the
 board that holds an agent's leases. A *lane* is a series of idempotency keys, of which the board remembers the newest.
+A request whose `key` is None gets its idempotency key from a lane. A request whose `key` is "" sends none.
 """
 
 import asyncio
@@ -75,7 +76,7 @@ class Session:
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.members = Members(config, self.credentials)
         self.slots: dict[object, int] = {}  # The concurrency of each worker that runs.
-        self.phases_read: dict[str, int] = {}
+        self.phases_read: dict[str, int] = {}  # The version of each phase that this client has read.
         self.counted_empty: deque[str] = deque(maxlen=1000)  # The patterns that were warned of for having no items.
         # For each post_to whose outcome is unknown, its lease's handle and the name of its call, by idempotency key.
         self.unanswered_posts: dict[str, tuple[str, str]] = {}
@@ -115,9 +116,10 @@ class Session:
         # The window limits the bytes in flight. Long polls and renewals do not wait for it.
         bypasses_window = (request.wait and not request.piece) or request.renews
         weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body))
+        semaphore = self._renewals if request.renews else self._calls
         try:
-            # A request that may wait at the node takes no semaphore. Renewals have a semaphore of their own.
-            async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
+            # A request that may wait at the node takes no semaphore.
+            async with nullcontext() if request.wait else semaphore:
                 # The time that a call has queued here counts against its timeout only while no other call got an
                 # answer. For a large request, the progress of other transfers counts like an answer.
                 moved = (node.transfer_moved_at() for node in self.nodes if weight)
@@ -156,7 +158,8 @@ class Session:
     async def _ask_for_ended_leases(self, handles: list[str]) -> Object:
         """Ask which leases have ended.
 
-        `renews` makes the session treat this like a renewal, so neither a burst of calls nor a hung node delays it.
+        The session treats this like the renewal of a lease of 6 seconds, so neither a burst of calls nor a hung node
+        delays it.
         """
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
 
@@ -363,7 +366,7 @@ class Call:
     async def _move_on_after_error(self, node: Node, error: OSError, rounds: int, began: float) -> None:
         """Leave a node that gave no answer. `rounds` counts the full rounds of this call, which started at `began`."""
         self.session.members.move_on(node)
-        if self._misconfigured():  # The call is about to give up, unless a spare answers.
+        if self._misconfigured():  # The call is about to give up, unless a spare (a member not yet in use) answers.
             await self.session.members.await_spares()
         elif rounds and began + QUIET_TIME < now() < self.deadline:
             self.session.warn_of_outage(node, str(error) or "no answer")
@@ -401,10 +404,12 @@ class Call:
 
         It leaves time for the other nodes, and grows after timeouts, for a cluster that is merely slow.
         """
-        limit = min(
-            FIRST_TRY, self.request.renews / 6 or FIRST_TRY, self.session.config.timeout / len(self.session.nodes)
-        )
-        return max(min(limit * 2.0 ** min(timeouts, 8), self.deadline - now()), min(limit, 0.5))
+        share_of_lease = self.request.renews / 6 or FIRST_TRY  # `renews` is the lease's duration, or 0 for no renewal.
+        share_of_timeout = self.session.config.timeout / len(self.session.nodes)
+        first = min(FIRST_TRY, share_of_lease, share_of_timeout)
+        grown = first * 2.0 ** min(timeouts, 8)
+        least = min(first, 0.5)
+        return max(min(grown, self.deadline - now()), least)
 
     async def _try(self, node: Node, patience: float) -> Object:
         request, credentials = self.request, self.session.credentials()
@@ -420,7 +425,7 @@ class Call:
         leader_wait = min(request.wait + patience * 0.6, 24 * 3600)
         self.headers["Raftboard-Leader-Wait-Ms"] = str(round(leader_wait * 1000))
         self.headers["Raftboard-Known-Members"] = node.members_version
-        self.unanswered += 1
+        self.unanswered += 1  # This is taken back below, once the outcome of the try is known.
         sent = now()
         try:
             exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
@@ -447,8 +452,8 @@ class Call:
             self.session.incarnation = response.headers.get("raftboard-incarnation", "")
         if self.on_board and response.headers.get("raftboard-incarnation") == self.session.incarnation:
             self.rev = int(response.headers.get("raftboard-rev", 0))
-            earlier = request.wait or any(map(request.query.get, ("at_rev", "cursor", "after_rev")))
-            self.shows_present = not (earlier or response.headers.keys() & {"idempotent-replayed", "raftboard-stale"})
+            may_lag = request.wait or any(map(request.query.get, ("at_rev", "cursor", "after_rev")))
+            self.shows_present = not (may_lag or response.headers.keys() & {"idempotent-replayed", "raftboard-stale"})
         return answer
 
     def _excuse(self, attempt: Try) -> None:

@@ -62,6 +62,26 @@ def _newest_feature(verb: str, body: Object) -> _features.Feature:
     return _features.STEERING
 
 
+def _warn_of_surprises(verb: str, selected: str, body: Object, answer: Object, steered: Steered) -> None:
+    """Warn of outcomes that the caller may not expect. `selected` names the selection, and `body` is the request's."""
+    if steered.done:
+        again = 'they keep their results, so run them again with board.retry(status="done")'
+        log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
+    if steered.children_left:
+        how = "by their keys" if "children" in body else "by their keys, or pass children=True"
+        left = f"{steered.children_left} children or awaited items ({', '.join(steered.children_left_keys)})"
+        log.warning("cancelling %s leaves %s: cancel them %s", selected, left, how)
+    if answer.get("children_unknown"):
+        log.warning("cancelling %s may leave children: list them with board.children(key)", selected)
+    if steered.outdated:
+        redo = "to redo or withdraw them, call retry again with dependents=True and no status"
+        if body.get("dependents"):
+            redo = "they have waited for it; to start one afresh, retry it with forget_steps=True"
+        log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
+    if not any((steered.left_alone, steered.changed, steered.dependents, steered.withdrawn, steered.children)):
+        log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
+
+
 class SteeringCalls(Client):
     async def cancel(
         self,
@@ -174,30 +194,16 @@ class SteeringCalls(Client):
             "they are held, so edit them once their attempts end": answer.get("held", 0) if verb == "edit" else 0,
         }
         steered = Steered.parse(answer | {"left_alone": sum(left_alone.values())})
-        if not dry_run:
-            selected = items if isinstance(items, str) else "the given keys"
-            for why, count in left_alone.items():
-                if count and not self._raises:
-                    log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
-            if steered.done:
-                again = 'they keep their results, so run them again with board.retry(status="done")'
-                log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
-            if steered.children_left:
-                how = "by their keys" if "children" in body else "by their keys, or pass children=True"
-                left = f"{steered.children_left} children or awaited items ({', '.join(steered.children_left_keys)})"
-                log.warning("cancelling %s leaves %s: cancel them %s", selected, left, how)
-            if answer.get("children_unknown"):
-                log.warning("cancelling %s may leave children: list them with board.children(key)", selected)
-            if steered.outdated:
-                redo = "to redo or withdraw them, call retry again with dependents=True and no status"
-                if body.get("dependents"):
-                    redo = "they have waited for it; to start one afresh, retry it with forget_steps=True"
-                log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
-            if steered and not any((steered.changed, steered.dependents, steered.withdrawn, steered.children)):
-                log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
-            if not steered and self._raises:
-                message = f"{verb} changed {steered.changed} of the items of {selected}, and left {steered.left_alone}"
-                reasons = "; ".join(why for why, count in left_alone.items() if count)
-                hint = f"{reasons}; catch raftboard.Refused if a part is enough"
-                raise Refused(steered.json | {"outcome": "not_ready", "message": message, "hint": hint})
+        if dry_run:
+            return steered
+        selected = items if isinstance(items, str) else "the given keys"
+        for why, count in left_alone.items():
+            if count and not self._raises:
+                log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
+        _warn_of_surprises(verb, selected, body, answer, steered)
+        if steered.left_alone and self._raises:
+            message = f"{verb} changed {steered.changed} of the items of {selected}, and left {steered.left_alone}"
+            reasons = "; ".join(why for why, count in left_alone.items() if count)
+            hint = f"{reasons}; catch raftboard.Refused if a part is enough"
+            raise Refused(steered.json | {"outcome": "not_ready", "message": message, "hint": hint})
         return steered

@@ -9,9 +9,9 @@ import (
 type getOutput struct {
 	render.View // what has not been printed
 	printer     *render.Printer
-	bytes       int
-	inParts     bool
-	list        *spool.List // of -o json in parts
+	bytes       int         // about how much memory the unprinted rows take
+	inParts     bool        // a part has been printed
+	list        *spool.List // with -o json, the one JSON list that all parts go into
 }
 
 // makeRoom must be called before each row is added. It prints the rows so far if they take too much memory.
@@ -24,8 +24,13 @@ func (o *getOutput) makeRoom(valueBytes int) (err error) {
 	return err
 }
 
+// printPart prints the rows so far, and forgets them.
 func (o *getOutput) printPart() error {
-	defer func() { o.Lines, o.Names, o.Table.Rows, o.bytes, o.inParts = nil, nil, nil, 0, true }()
+	defer func() {
+		o.Lines, o.Names, o.Table.Rows = nil, nil, nil
+		o.bytes = 0
+		o.inParts = true
+	}()
 	switch {
 	case !o.printer.Machine():
 		return o.printer.StreamRows(o.Table.Columns, o.Table.Rows)

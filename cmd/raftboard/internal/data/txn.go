@@ -68,13 +68,15 @@ echo '{"guards": [{"version": {"key": "draft", "version": 1}}],
 // sendTxn applies a transaction. Leases belong to a loop, which is an agent's session on the board, so a
 // transaction that claims opens a loop unless --loop names one.
 func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
-	longest, claims, needsLoop := int64(0), false, false
+	var claims, needsLoop bool
+	var longestClaimMs int64
 	for _, op := range txn.GetOps() {
 		if f := op.GetFail(); f != nil {
 			f.Reason = a.g.Mask(f.Reason)
 		}
 		if c := op.GetClaim(); c != nil {
-			claims, longest = true, max(longest, c.GetDurationMs())
+			claims = true
+			longestClaimMs = max(longestClaimMs, c.GetDurationMs())
 		}
 		endsLease := op.GetRelease() != nil || op.GetComplete() != nil || op.GetFail() != nil
 		needsLoop = needsLoop || endsLease
@@ -86,7 +88,7 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	send := a.remote.Apply
 	switch {
 	case claims && a.g.Loop == "":
-		id, err := a.remote.OpenLoop(ctx, cli.LoopTTL(time.Duration(longest)*time.Millisecond), "")
+		id, err := a.remote.OpenLoop(ctx, cli.LoopTTL(time.Duration(longestClaimMs)*time.Millisecond), "")
 		if err != nil {
 			return err
 		}

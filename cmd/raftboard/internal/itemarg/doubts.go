@@ -51,6 +51,7 @@ func (c Command) scriptLacksArgument() bool {
 	return len(c.Argv) <= firstArgumentAt && readsFirstArgument(c.Argv[s.at])
 }
 
+// doubtWithoutFlag is Doubt for a command without -I, the flag that names a placeholder for the input.
 func (c Command) doubtWithoutFlag() *Mistake {
 	if word := c.strayPlaceholder(); word != "" {
 		return suggestFlag(fmt.Sprintf("without -I, the command gets %s as it is", word), Command{Argv: c.Argv, Placeholder: word})
@@ -67,6 +68,7 @@ func (c Command) doubtWithoutFlag() *Mistake {
 		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass a field of the input, use jq",
 			Fix: c.with([]string{"sh", "-c", scriptWithFields(c.Argv)})}
 	}
+	// A word such as $RAFTBOARD_KEY may work if a shell or another interpreter reads it.
 	joiner, _ := joinedFrom(c.Argv)
 	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
 	if word := keyWord.FindString(line); word != "" && !isInterpreted && !usesBraces.MatchString(line) {
@@ -88,15 +90,15 @@ func (c Command) withoutShell(word, advice string) *Mistake {
 // scriptWithFields turns a command such as "mv {.a} out/{.b}" into a script that takes each field from standard input.
 func scriptWithFields(argv []string) string {
 	script := "input=$(cat)"
-	var variables []string
+	var pairs []string // each field, followed by the name of its variable
 	for _, field := range fieldInWord.FindAllString(strings.Join(argv, " "), -1) {
-		if !slices.Contains(variables, field) {
-			name := fmt.Sprint("field", len(variables)/2+1)
+		if !slices.Contains(pairs, field) {
+			name := fmt.Sprint("field", len(pairs)/2+1)
 			script += fmt.Sprintf(` && %s=$(printf %%s "$input" | jq -r %s)`, name, strings.Trim(field, "{}"))
-			variables = append(variables, field, name)
+			pairs = append(pairs, field, name)
 		}
 	}
-	return script + " && " + asScript(argv, variables...)
+	return script + " && " + asScript(argv, pairs...)
 }
 
 // argumentsOnly is a constant: the programs that people give to xargs, and that read standard input only if an argument says so.
@@ -119,6 +121,8 @@ func (c Command) UnreadInput(pattern string) *Mistake {
 		Advice: "to add the item's input as the last argument", Fix: Command{Argv: c.Argv, Placeholder: Usual}.withInput()}
 }
 
+// suggestFlag returns a Mistake that proposes fix, a command with -I. If fix would itself be refused, the Mistake takes its advice from
+// that refusal.
 func suggestFlag(cause string, fix Command) *Mistake {
 	m := fix.Refusal("")
 	if m == nil {
@@ -137,7 +141,7 @@ func (c Command) strayPlaceholder() string {
 		if match == nil {
 			continue
 		}
-		found := match[1] + match[2]
+		found := match[1] + match[2] // only one of the two groups has matched
 		before := strings.Join(c.Argv[:i], " ") + " " + word[:strings.Index(word, found)]
 		isString := strings.Contains(word, `"`+found+`"`) || strings.Contains(word, "'"+found+"'")
 		isCode := slices.ContainsFunc(scripts, func(s script) bool { return s.at == i && !s.shell })

@@ -66,6 +66,8 @@ func (b *Branch) rescueRecord(ctx context.Context, record string) error {
 }
 
 // sweepRefs deletes the refs of ended attempts that are no longer needed, and pushes saved work that the remote lacks.
+// A work ref holds an attempt's saved work, and a landing ref holds the commit that it meant to merge. The tip is the commit of the last
+// done item, which the board records.
 //
 // The order of the reads makes that safe: first the refs, then their items, and then the tip. An attempt that had ended
 // by then cannot move the tip any more, so its landing ref is not needed once the branch contains that tip.
@@ -89,8 +91,8 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var copies, deletions []string
-	var forgotten strings.Builder
+	var copies, deletions []string     // refspecs to push to the remote
+	var localDeletions strings.Builder // commands for git update-ref
 	q := b.clone.inquire(ctx)
 	for i, name := range names {
 		ref, commit, item := b.refs()+name, all[name], items[i]
@@ -118,7 +120,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 			deletions = append(deletions, ":"+ref)
 		}
 		if local[name] != "" {
-			fmt.Fprintln(&forgotten, "delete", ref)
+			fmt.Fprintln(&localDeletions, "delete", ref)
 		}
 	}
 	if q.err != nil {
@@ -131,7 +133,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	if err != nil {
 		err = b.clone.moveRefs(ctx, deletions...) // it may have met another sweep
 	}
-	return errors.Join(err, b.clone.reading(forgotten.String()).do(ctx, "update-ref", "--stdin"))
+	return errors.Join(err, b.clone.reading(localDeletions.String()).do(ctx, "update-ref", "--stdin"))
 }
 
 // itemsOfRefs reads the item of each ref. The names are relative to b.refs(). The item is nil for a ref that is not an attempt's.
@@ -180,11 +182,13 @@ func (b *Branch) pushLate(ctx context.Context, id attemptID, ref, commit string,
 		err = b.clone.uploadLargeFiles(ctx, commit)
 	}
 	if note := id.noteIn(item.Review); err == nil && note.OnlyOn != "" {
-		note.OnlyOn = ""
-		_ = b.storeNote(ctx, id, note) // the clone still has the ref, so the old note stays true
-		// The push was rejected, as by a hook, so this process does not try it again. The worker that saved the work has warned of that.
-	} else if statusOf(err) == 1 {
-		b.refused[ref], err = true, nil
+		note.OnlyOn = ""               // the work is no longer on one host only
+		_ = b.storeNote(ctx, id, note) // if this fails, the old note still leads to the work, because the clone keeps the ref
+	}
+	// The push was rejected, as by a hook, so this process does not try it again. The worker that saved the work has warned of that.
+	if statusOf(err) == 1 {
+		b.refused[ref] = true
+		return nil
 	}
 	return err
 }

@@ -95,6 +95,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 			hint = meant + "?   " + cmd.CommandPath() + " --help"
 		}
 	}
+	// The flag may belong to the command with the plural name, such as "logs" for "log".
 	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && pluralOf(cmd) != nil {
 		pluralOf(cmd).Flags().VisitAll(func(f *pflag.Flag) {
 			if name := unknown.GetSpecifiedName(); name == f.Name || name == f.Shorthand {
@@ -105,7 +106,10 @@ func FlagError(cmd *cobra.Command, err error) error {
 	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
 		// The user may have typed a flag of another tool. row.Ours is our equivalent, or empty if none is needed.
 		if row, known := guess.FlagOf(cmd, unknown.GetSpecifiedName()); known {
-			hint = strings.TrimPrefix(row.Ours+"?   "+cmd.CommandPath()+" --help", "?   ")
+			hint = cmd.CommandPath() + " --help"
+			if row.Ours != "" {
+				hint = row.Ours + "?   " + hint
+			}
 		}
 	}
 	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
@@ -129,7 +133,8 @@ func meantFlag(cmd *cobra.Command, typed string) string {
 	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
 		return "-o " + typed
 	}
-	if other := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}[typed]; cmd.Flags().Lookup(other) != nil {
+	synonyms := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}
+	if other := synonyms[typed]; cmd.Flags().Lookup(other) != nil {
 		return "--" + other
 	}
 	if setting := strings.ReplaceAll(typed, "-", "_"); isSettingOf(cmd, setting) {

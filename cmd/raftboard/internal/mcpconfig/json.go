@@ -58,8 +58,9 @@ func explainSyntax(text string, err error) error {
 		return errors.New("it is not valid JSON")
 	}
 	before := strings.Join(strings.SplitAfter(text+"\n", "\n")[:line-1], "")
-	if what, _, line := userfile.Mistake(text, min(len(before)+column-1, len(text))); what != "" {
-		return fmt.Errorf("it is not valid JSON, because line %d has %s", line, what)
+	offset := min(len(before)+column-1, len(text))
+	if slip, _, slipLine := userfile.Mistake(text, offset); slip != "" {
+		return fmt.Errorf("it is not valid JSON, because line %d has %s", slipLine, slip)
 	}
 	return fmt.Errorf("it is not valid JSON at line %d, column %d", line, column)
 }
@@ -107,6 +108,7 @@ func (jsonSyntax) edit(text, newline string, old, want object) (string, error) {
 // jsonEditor changes a syntax tree in the style of its file. A margin is the indentation of the line on which a value begins.
 type jsonEditor struct{ newline, indent string }
 
+// set changes v, whose decoded value is old, so that it decodes to want. It keeps the text of all that stays the same.
 func (e jsonEditor) set(v *hujson.Value, margin string, old, want any) {
 	if same(old, want) {
 		return
@@ -130,7 +132,7 @@ func (e jsonEditor) setMembers(node *hujson.Object, margin string, old, want obj
 	inner := margin + e.indent
 	var kept []hujson.ObjectMember
 	var orphans hujson.Extra // the comments before removed members
-	last := map[string]int{} // of a repeated name, hosts read the last
+	last := map[string]int{} // the last index of each name, because a host reads only the last member of a repeated name
 	for i, member := range node.Members {
 		last[member.Name.Value.(hujson.Literal).String()] = i
 	}
@@ -144,14 +146,17 @@ func (e jsonEditor) setMembers(node *hujson.Object, margin string, old, want obj
 		if last[name] == i {
 			e.set(&member.Value, inner, old[name], value)
 		}
-		member.Name.BeforeExtra, orphans = e.after(orphans, member.Name.BeforeExtra), nil
+		member.Name.BeforeExtra = e.prependComments(orphans, member.Name.BeforeExtra)
+		orphans = nil
 		kept = append(kept, member)
 	}
-	node.AfterExtra = e.after(orphans, node.AfterExtra)
+	node.AfterExtra = e.prependComments(orphans, node.AfterExtra)
 	// If space or a comment followed the last value, hujson would write a trailing comma. So that text moves to the end of the object.
 	if n := len(kept); n > 0 && len(kept[n-1].Value.AfterExtra) > 0 {
-		node.AfterExtra, kept[n-1].Value.AfterExtra = slices.Concat(kept[n-1].Value.AfterExtra, node.AfterExtra), nil
+		node.AfterExtra = slices.Concat(kept[n-1].Value.AfterExtra, node.AfterExtra)
+		kept[n-1].Value.AfterExtra = nil
 	}
+	// Add the new members, behind any comments at the end of the object.
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if _, found := last[name]; !found {
 			kept = append(kept, hujson.ObjectMember{
@@ -174,7 +179,8 @@ func (e jsonEditor) setElements(node *hujson.Array, margin string, old, want []a
 		}
 		elements = append(elements, hujson.Value{BeforeExtra: append(e.comments(element.BeforeExtra), e.newline+inner...), Value: element.Value})
 	}
-	node.Elements, node.AfterExtra = elements, append(e.comments(node.AfterExtra), e.newline+margin...)
+	node.Elements = elements
+	node.AfterExtra = append(e.comments(node.AfterExtra), e.newline+margin...)
 }
 
 // comments returns the comments in extra, the text between two tokens, without the white space at the end. The caller must add a line
@@ -183,8 +189,8 @@ func (jsonEditor) comments(extra hujson.Extra) hujson.Extra {
 	return bytes.Clone(bytes.TrimRight(extra, whitespace))
 }
 
-// after returns comments followed by extra, and makes sure that a line break ends the comments.
-func (e jsonEditor) after(comments, extra hujson.Extra) hujson.Extra {
+// prependComments returns comments followed by extra, and makes sure that a line break ends the comments.
+func (e jsonEditor) prependComments(comments, extra hujson.Extra) hujson.Extra {
 	if len(comments) > 0 && !bytes.HasPrefix(extra, []byte(e.newline)) {
 		comments = append(comments, e.newline...)
 	}

@@ -31,6 +31,7 @@ that will be tried again. Each group comes with the command that retries its par
 			}
 			view := render.View{Lines: []render.Object{}, Names: []string{},
 				Text: fmt.Sprintf("%s, %d parked", cli.CountOf(found.GetTotal(), "failed item"), found.GetParked())}
+			// The callback returns the JSON of each group, and also adds that group to the other forms of the view.
 			view.Object = render.From(jsonform.Failures(read.Rev, found, func(g *wirepb.FailureGroup) jsonform.Object {
 				o := jsonform.FailureGroup(g)
 				view.Text += fmt.Sprintf("\n\n%s, %d parked: %q\n  newest: %s", cli.CountOf(g.Count, "item"), g.Parked, g.Reason, a.console.Hint("{why $key}", g.ExampleKey))
@@ -38,7 +39,8 @@ that will be tried again. Each group comes with the command that retries its par
 					o.Add("retry", retry)
 					view.Text += "\n  retry:  " + retry
 				}
-				view.Lines, view.Names = append(view.Lines, render.From(o)), append(view.Names, g.Id)
+				view.Lines = append(view.Lines, render.From(o))
+				view.Names = append(view.Names, g.Id)
 				return o
 			}))
 			if found.GetOthers() > 0 {
@@ -53,16 +55,20 @@ that will be tried again. Each group comes with the command that retries its par
 
 // failedWith narrows a selection to one group of failures. Its keys are in the order of posting, which puts prerequisites first.
 func failedWith(ctx context.Context, b *client.Board, items client.Selection, id string) (client.Selection, error) {
-	places := map[string]uint64{}
-	for query := (&wirepb.SearchQuery{Pattern: items.Pattern, Failure: id, Limit: 1000}); ; {
+	places := map[string]uint64{} // each item's place in the order of posting
+	byPlace := func(x, y string) int { return cmp.Or(cmp.Compare(places[x], places[y]), cmp.Compare(x, y)) }
+	query := &wirepb.SearchQuery{Pattern: items.Pattern, Failure: id, Limit: 1000}
+	for {
 		page, read, err := b.Search(ctx, query, client.ReadOptions{})
 		for _, row := range page.GetRows() {
 			places[row.GetLease().GetLease().GetKey()] = row.GetLease().GetLease().GetPostedPos()
 		}
-		items.UpToRev = cmp.Or(items.UpToRev, read.Rev) // an item that fails again meanwhile may have another reason
+		// Leave out an item that fails again after the first page was read, because it may then have another reason.
+		items.UpToRev = cmp.Or(items.UpToRev, read.Rev)
 		query.After = page.GetNext()
 		if query.After == "" {
-			items.Pattern, items.Keys = "", slices.SortedFunc(maps.Keys(places), func(x, y string) int { return cmp.Or(cmp.Compare(places[x], places[y]), cmp.Compare(x, y)) })
+			items.Pattern = ""
+			items.Keys = slices.SortedFunc(maps.Keys(places), byPlace)
 			return items, err
 		}
 	}

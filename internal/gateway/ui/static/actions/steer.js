@@ -68,7 +68,10 @@ async function steeringDialog(steering, target, session) {
   const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields });
   const count = () => send({ ...steering.trial, dry_run: true });
 
-  /** @param {Steered} shown @param {string[]} news @returns {DialogContent} */
+  /**
+   * `shown` has the counts that the user confirms. `news` is empty at first, and says why if the dialog asks a second time.
+   * @param {Steered} shown @param {string[]} news @returns {DialogContent}
+   */
   const dialog = (shown, news) => ({
     title: `${verb} ${nameOf(target, shown.changed)}?`,
     verb: `${route === "edit" ? "Change" : verb} ${shown.changed === 1 ? "the item" : plural(shown.changed, "item")}`,
@@ -148,10 +151,12 @@ async function currentInput(key, get) {
   const { matches } = await get("search", { pattern: key, previews: true });
   const { ref, gone, withheld } = matches[0]?.input ?? {};
   if (!ref || gone || withheld) return {};
-  // A done item shows the input of its result. If that was edited since, the edit is the newest version.
+  // For a done item, `ref` names the input from which its result was made. If an edit has replaced that input, the last attempt
+  // records it in `input_ref`, and the current input is the key's newest version. Otherwise it is the version that `ref` names.
   const edited = ref === matches[0].claim?.previous?.[0]?.input_ref;
+  const versionLimit = edited ? {} : { before_version: Number(ref.split("@")[1]) + 1 };
   /** @type {Answer<"getHistory">} */
-  const { versions } = await get(`history/${key}`, { limit: 1, ...(!edited && { before_version: Number(ref.split("@")[1]) + 1 }) });
+  const { versions } = await get(`history/${key}`, { limit: 1, ...versionLimit });
   return { ...initialValue(versions[0].value), attachments: versions[0].attachments };
 }
 
@@ -164,7 +169,10 @@ const currentFields = async ({ key, claim }, session) => ({
   after: claim?.after?.join(", "),
 });
 
-/** In an edit of many items, an empty field means "unchanged". So each of these fields gets a checkbox that clears it. */
+/**
+ * In an edit of many items, an empty field means "unchanged". So each of these fields gets a checkbox that clears it.
+ * A row has the field's name, the label of the checkbox, and the value that clears the field.
+ */
 const CLEARABLE = /** @type {const} */ ([
   ["for", "the assignee", ""],
   ["needs", "needs", []],
