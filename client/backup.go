@@ -40,13 +40,17 @@ func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index
 		stream, err := node.Snapshot(ctx, &wirepb.SnapshotRequest{Stale: stale})
 		for err == nil {
 			var chunk *wirepb.SnapshotChunk
-			if chunk, err = stream.Recv(); errors.Is(err, io.EOF) {
+			chunk, err = stream.Recv()
+			if errors.Is(err, io.EOF) {
 				return true, nil
-			} else if err == nil {
-				index, term, begun = chunk.Index, chunk.Term, true
-				if _, err := w.Write(chunk.Data); err != nil {
-					return true, err
-				}
+			}
+			if err != nil {
+				break
+			}
+			begun = true
+			index, term = chunk.Index, chunk.Term
+			if _, err := w.Write(chunk.Data); err != nil {
+				return true, err
 			}
 		}
 		index, term = 0, 0
@@ -61,23 +65,24 @@ func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index
 func (c *Client) backUp(ctx context.Context, try func(opening context.Context, ep *endpoint) (begun bool, err error)) error {
 	limited, stop := c.withCallLimits(ctx)
 	defer stop()
-	opening, cancel := context.WithTimeout(limited, c.cfg.Timeout)
+	allTries, cancel := context.WithTimeout(limited, c.cfg.Timeout)
 	defer cancel()
-	until, _ := opening.Deadline()
+	until, _ := allTries.Deadline()
 	var last *Error
 	for n := 0; ; n++ {
-		ep, err := c.connected(opening, anywhere)
+		ep, err := c.connected(allTries, anywhere)
 		if err != nil && last != nil {
 			return last
 		} else if err != nil {
 			return err
 		}
-		short, end := context.WithTimeout(opening, tryTime(until, n+1))
-		begun, err := try(short, ep)
+		opening, end := context.WithTimeout(allTries, tryTime(until, n+1))
+		begun, err := try(opening, ep)
 		end()
 		ep.exit()
 		refused, _ := errors.AsType[*Error](err)
-		if begun || refused == nil || !tryElsewhere(refused.Result, true) {
+		const safeToRepeat = true // a backup changes nothing
+		if begun || refused == nil || !tryElsewhere(refused.Result, safeToRepeat) {
 			return err
 		}
 		// A node's own reason says more than the timeout of a later try.

@@ -17,7 +17,8 @@ import (
 // program has died in its wait, the item is free again after that time, and has used no attempt.
 const confirmWithin = 5 * time.Second
 
-// waitOnBoard sends a claim that waits on the board, and confirms what it is granted.
+// waitOnBoard sends a claim that waits on the board, and confirms what it is granted. ctx bounds the call, and the end of work
+// lets go of the leases that it returns.
 func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
 	waits := waiting(cmd, wait)
 	if op := waits.GetClaimNext(); op != nil {
@@ -31,7 +32,9 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 	if stringFrom(ctx, identityKey) == "" {
 		offering = withoutValues(ctx, waits)
 	}
-	ans, err := l.await(offering, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
+	const timed = false   // only the answer to the confirmation must tell when the lease ends
+	const recalled = true // if no answer comes, a later repeat of the claim gets a remembered one
+	ans, err := l.await(offering, waits, timed, func(g grant) bool { return l.mayBeInUse(cmd, g, recalled) })
 	switch {
 	case err != nil:
 	// The cluster is too old for grants that must be confirmed, so the claim waits for an ordinary grant.
@@ -55,8 +58,9 @@ func confirmMs(durationMs int64) int64 {
 // confirm claims the granted keys again, which gives them their whole duration and lets keepalives renew
 // them. Only then are there Leases. If a grant has lapsed, confirm gives back the others and answers with a refusal.
 func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer answer) (answer, error) {
-	res, ownKey := offer.result, stringFrom(ctx, identityKey) != ""
-	ctx = WithIdempotencyKey(ctx, "")
+	res := offer.result
+	ownKey := stringFrom(ctx, identityKey) != "" // the caller has given an idempotency key
+	ctx = WithIdempotencyKey(ctx, "")            // that key belongs to the waiting claim, and not to the commands below
 	offered := granted(cmd, res)
 	// inUse tells whether a grant must not be given back. The answer to the confirming claim marks every offered grant as a renewal,
 	// so such a grant is judged by the offer instead.
@@ -107,10 +111,11 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	}
 	leave = sync.OnceFunc(leave)
 	defer leave()
-	ans, err := l.await(ctx, again, true, inUse)
+	const timed = true // this answer must tell when the lease ends
+	ans, err := l.await(ctx, again, timed, inUse)
 	refused := ans.result.GetCode() != boardpb.Code_CODE_UNSPECIFIED
-	// The offer is not confirmed, so it is given back. ErrNotDone comes, for example, when ctx has ended. After any other error,
-	// await gives the offer back itself.
+	// After a refusal or ErrNotDone, the offer is certainly not confirmed, so it is given back here. ErrNotDone comes, for example,
+	// when ctx has ended. After any other error, await gives the offer back itself.
 	if refused || errors.Is(err, ErrNotDone) {
 		l.giveBackLater(offered, inUse)
 	}

@@ -71,7 +71,7 @@ func (b *Board) loopsToPoll() (loops []string, goOn bool) {
 // readEndings ends the leases that the board has taken from some loops, and tells whether the node knows the query.
 // It reports no failure, because the keepalives bring the same news later.
 func (b *Board) readEndings(loops []string) (known bool) {
-	// A deadline would shorten the tries, and a slow node would then be taken for a dead one.
+	// A timer cancels ctx, which has no deadline. A deadline would shorten each try, and a slow node would be taken for a dead one.
 	ctx, cancel := context.WithCancel(b.c.ctx)
 	defer cancel()
 	defer time.AfterFunc(endingsPatience, cancel).Stop()

@@ -25,7 +25,7 @@ type LockOptions struct {
 	Literal  bool              // do not look for symbolic links
 }
 
-// Lock is a grant of paths to a loop. The client renews it as it renews a [Lease].
+// Lock is a grant of paths to a [Loop], which is a session on the board. The client renews it as it renews a [Lease].
 type Lock struct {
 	loop   *Loop
 	grant  *boardpb.Result
@@ -115,10 +115,11 @@ func (k *Lock) Unlock(ctx context.Context) error {
 // Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context of each [Lock]
 // that has one of these paths. The other paths of that Lock are then no longer renewed, and expire.
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
-	paths, opts.Literal = opts.names(paths), true
+	paths = opts.names(paths)
+	opts.Literal = true // paths has the targets of the links now
 	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
 	for _, lease := range ended {
-		lease.finish() // the board tells a loop nothing of its own unlock
+		lease.finish() // the board does not report the end of a lock that the loop itself has unlocked
 	}
 	return l.sendUnlock(ctx, paths, opts, ended)
 }
@@ -177,8 +178,8 @@ func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) 
 			return res, ofAllCommands(ctx, err)
 		}
 		res.Tally.Changed += ended
-		// Next is not 0 if more locks remain, which takes another command. A caller's own idempotency key allows only one command.
 		ended = res.Tally.Changed
+		// Next is not 0 if more locks remain, which takes another command. A caller's own idempotency key allows only one command.
 		if res.Next == 0 || stringFrom(ctx, identityKey) != "" {
 			return res, nil
 		}

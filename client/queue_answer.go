@@ -49,8 +49,9 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if err != nil {
 		return nil, err
 	}
+	// give needs the generation that its claim will get, which is usually the next one.
 	res, err := a.give(ctx, item, version, item.Generation+1)
-	// The guess of the next generation was wrong, as after a restore or a fork. The refusal tells the right one.
+	// After a restore or a fork, that guess may be wrong. The refusal then tells the right generation.
 	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE {
 		res, err = a.give(ctx, item, version, resultOf(err).Generation)
 	}

@@ -34,9 +34,13 @@ func (r *router) stayConnected() {
 func (r *router) keepSession() {
 	defer r.staying.Store(false)
 	var last *session
-	for misses := 0; misses < idleTries && r.c.rest(r.c.ctx, backoff(misses, idleFirstPause, idleLastPause)) == nil; {
+	misses := 0 // the tries since a node last answered on a session
+	for misses < idleTries {
+		if err := r.c.rest(r.c.ctx, backoff(misses, idleFirstPause, idleLastPause)); err != nil {
+			return
+		}
 		s, busy := r.openStream()
-		if s == nil && busy {
+		if s == nil && busy { // the client is in use, so it needs no extra session
 			continue
 		}
 		if s == nil && !last.staysRefused() {
@@ -58,7 +62,7 @@ func (r *router) keepSession() {
 	}
 }
 
-// openStream returns an open session, or else tells whether a watch or a call is under way.
+// openStream opens nothing. It returns a session that is open already, or nil, and tells whether a watch or a call is under way.
 func (r *router) openStream() (open *session, busy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -19,12 +19,12 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 	m.steps.Begin(x)
 	x.Commit() // commit the removal of the idempotency keys that have lapsed
 	var results []*boardpb.Result
-	// Retention removes old done items. It is put off during each part, and a part is small enough for one commit to remove
-	// all the items that the part pushes out.
+	// The steps run in parts. Retention, which removes old done items, waits until the end of each part. A part is so small that
+	// one commit can then remove all the items that have become due.
 	for part := range slices.Chunk(steps, state.ExpiredPerStep) {
 		answers := make([]*boardpb.Result, len(part), state.ExpiredPerStep)
 		for i, step := range part {
-			m.steps.Command(step)
+			m.steps.Command(step) // makes it the current step, which Admit checks
 			answers[i] = m.steps.Admit(m.state.Cluster())
 		}
 		m.state.Prefetch(c.Board, part)
@@ -52,32 +52,35 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 // commitSteps runs steps[0], and as many of the following steps as can share its commit. It fills in their answers, and
 // returns how many ran. A step that already has an answer was refused at its admission, and does not run.
 func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []*boardpb.Result) (ran int) {
-	s, c := m.state, m.steps.Command(steps[0])
+	s := m.state
+	c := m.steps.Command(steps[0])
 	if answers[0] != nil {
-		m.steps.Answered(nil, answers[0], false)
+		const stepRan = false
+		m.steps.Answered(nil, answers[0], stepRan)
 		return 1
 	}
 	m.expire(c)
 	m.steps.Mark()
-	x, budget := s.BeginTxn(c.Board, c), *s.Budget()
+	x := s.BeginTxn(c.Board, c)
+	budgetAtStart := *s.Budget()
 	shares := len(steps) > 1 && !m.commitsEachStep && x.MayShare(steps[0], loop)
 	for {
 		answers[ran] = m.workStep(x, c)
-		took := answers[ran].Outcome == boardpb.Outcome_OUTCOME_OK
-		if !m.heard() {
+		succeeded := answers[ran].Outcome == boardpb.Outcome_OUTCOME_OK
+		if !m.heard() { // nobody reads the answers, so their memory can be used again
 			s.ReuseResults()
 		}
-		if !took && ran > 0 { // a refusal discards the earlier steps too, so they run again without it
+		if !succeeded && ran > 0 { // a refusal discards the earlier steps too, so they run again without it
 			x.Discard()
 			m.steps.Rewind()
-			*s.Budget() = budget
+			*s.Budget() = budgetAtStart
 			clear(answers[:ran+1])
 			return m.commitSteps(loop, steps[:ran], answers)
 		}
 		ran++
 		// m.rest lists the freed leases that waiting claims have yet to get. They are served after the commit, so no step
 		// may come between.
-		mayGoOn := shares && took && len(m.rest) == 0
+		mayGoOn := shares && succeeded && len(m.rest) == 0
 		nextIsAdmitted := ran < len(steps) && answers[ran] == nil
 		if !mayGoOn || !nextIsAdmitted {
 			break

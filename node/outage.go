@@ -6,8 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Outage says why this node cannot serve, if it knows of more than an election: it replays its log, or it reaches no majority.
-// Otherwise it is nil. It names no other node, because callers whose credential cannot be checked hear it too.
+// Outage says why this node cannot serve: it replays its log, or it reaches no majority. Otherwise it returns nil, also during an
+// ordinary election. The answer names no other node, because it also goes to callers whose credential cannot be checked.
 func (n *Node) Outage() *NotDone {
 	if applied, goal, replays := n.replay(); replays {
 		return &NotDone{Why: fmt.Sprintf("the node replays its log after a restart, and is at entry %d of %d", applied, goal),

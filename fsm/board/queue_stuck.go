@@ -60,7 +60,8 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 			return found
 		}
 		top := &path[len(path)-1]
-		next, top.rest = top.rest[0], top.rest[1:]
+		next = top.rest[0]
+		top.rest = top.rest[1:]
 	}
 }
 

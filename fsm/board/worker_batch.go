@@ -50,6 +50,7 @@ type Steps struct {
 	batch  *boardpb.Command
 	scoped bool // the caller's credential covers only some keys
 
+	// one is the current step as a command. Its Op points to one of the four fields after it.
 	one       boardpb.Command
 	complete  boardpb.Command_Complete
 	fail      boardpb.Command_Fail
@@ -95,12 +96,14 @@ func (s *Steps) Begin(x *state.Txn) {
 func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 	c, one := s.batch, &s.one
 	one.Board, one.Actor, one.IdempotencyKey, one.CallId = c.Board, c.Actor, c.IdempotencyKey, c.CallId
-	one.Loop, one.Seq, one.Floor = cmp.Or(step.GetLoop(), c.Loop), 0, 0
+	one.Loop = cmp.Or(step.GetLoop(), c.Loop)
 	// Seq and Floor number the requests of one loop (a client's session), so they mean nothing for a step of another loop.
+	one.Seq, one.Floor = 0, 0
 	if one.Loop == c.Loop {
 		one.Seq, one.Floor = c.Seq, c.Floor
 	}
-	s.joins, one.TakesAttachments = step.GetJoins(), c.TakesAttachments
+	one.TakesAttachments = c.TakesAttachments
+	s.joins = step.GetJoins()
 	switch o := step.GetOp().(type) {
 	case *boardpb.WorkStep_Complete:
 		s.complete.Complete, one.Op = o.Complete, &s.complete
@@ -163,24 +166,25 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 	if o == nil {
 		return Run(x, &s.one)
 	}
-	if !s.joins || !s.metRetry {
-		r := s.claim(x)
-		s.metRetry = s.metRetry || grantsRetry(r)
-		if !s.joins || !s.metRetry {
-			return r
-		}
-		x.Discard()
+	if s.joins && s.metRetry {
+		return boardpb.RunsAlone(o.Pattern)
 	}
-	return boardpb.RunsAlone(o.Pattern)
+	r := s.claim(x)
+	s.metRetry = s.metRetry || grantsRetry(r)
+	if s.joins && s.metRetry { // this claim has found such an item itself
+		x.Discard()
+		return boardpb.RunsAlone(o.Pattern)
+	}
+	return r
 }
 
 // claim runs a step that claims. If the step joins earlier items, it gets only an item under the same budgets as those.
 func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
-	with := ""
+	with := "" // the key of the item whose budgets the claim must share, if any
 	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
-		// If this batch has granted nothing to the loop yet, the job's first item came from a separate claim that waited.
 		with = s.newestKey
 		if s.newestLoop != s.one.Loop {
+			// The batch's last grant, if any, went to another loop. The job's first item may come from a separate claim that waited.
 			with = newestItem(x, s.one.Loop)
 		}
 	}
@@ -236,9 +240,9 @@ func explainAnswerFull() (message, hint string) {
 func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 	c := &s.one
 	l, own := x.Loop(c.Loop), c.Loop == s.batch.Loop
-	isUpToDate := l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0
 	// As a shortcut, return early if the loop was already touched at this board time and has nothing new to record or report.
-	if isUpToDate && l.Floor >= c.Floor {
+	wasJustTouched := l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0
+	if wasJustTouched && l.Floor >= c.Floor {
 		if hasEndingsToTell := !own && len(l.Untold) > 0; !hasEndingsToTell {
 			return // Touch would change nothing
 		}
@@ -252,6 +256,7 @@ func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 		}
 		r.Ended = nil
 	}
+	// Leave out the lost leases that an earlier step has reported.
 	r.Ended = slices.DeleteFunc(r.Ended, func(e *boardpb.Ended) bool {
 		id := toldEnding{c.Loop, e.Key, e.Generation}
 		_, repeated := s.told[id]

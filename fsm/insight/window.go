@@ -33,8 +33,10 @@ func newWindow(b *state.Board, lengthMs, nowMs int64) (Window, *boardpb.Result) 
 // skips the events of phases, because the lock on a phase emits the same kinds of events as an item. The callback must not
 // keep the event.
 func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
-	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs, 0
-	w.Truncated = oldestRev > 1
+	oldestRev := b.OldestRev()
+	oldestMs := w.NowMs
+	walked := 0
+	w.Truncated = oldestRev > 1 // this stands if the events run out before the window's start
 	b.PeekChangesBack(func(ev *boardpb.Event) bool {
 		walked++
 		switch {

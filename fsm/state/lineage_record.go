@@ -46,7 +46,11 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 
 func (r *reader) lineage(l *boardpb.Lease) {
 	// Each flag is stored as its tag and the attempt's index plus 1. r.has consumes the tag if it comes next.
-	for stopped := r.has(stoppedAttemptTag); stopped || r.has(blamingAttemptTag); stopped = r.has(stoppedAttemptTag) {
+	for {
+		stopped := r.has(stoppedAttemptTag)
+		if !stopped && !r.has(blamingAttemptTag) {
+			break
+		}
 		switch i := r.u64() - 1; {
 		case i >= uint64(len(l.Previous)):
 			r.fail()

@@ -15,8 +15,8 @@ type CycleSearch struct {
 	// ThroughParked makes the search also follow the needs of parked items. Without it, those needs are checked when the parked
 	// item is retried.
 	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs. An item that one call of Cycle has visited without
-	// finding a cycle need then not be visited by the next.
+	// SameWaits says that all items of this search get the same new needs. Each call of Cycle may then skip the items that an
+	// earlier call has visited without finding a cycle.
 	SameWaits bool
 	// Work counts the items that the search has looked at.
 	Work int
@@ -85,8 +85,8 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 			break
 		}
 		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
-			// Below feature level 4 the entry is not marked, so its followers are visited again. s.Work decides where a commit
-			// ends, so an older log must replay with the same count.
+			// Below feature level 4 this stores false, so the entry's followers may be visited again. That must stay so for an
+			// older log to replay alike, because the visits count in s.Work, which decides where a commit ends.
 			s.entered[g.pattern.text] = x.AtLevel(Level4)
 			x.followersOf(g.pattern.text, visit)
 		}
@@ -112,7 +112,7 @@ func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(l.Needs, waits) || slices.ContainsFunc(l.After, waits)
 }
 
-// waitNode is an item, or an entry of after that stands between the items that it covers and its followers.
+// waitNode is an item, or an entry of an After list. An entry waits for the items that it covers, and its followers wait for it.
 type waitNode struct {
 	name    string
 	isEntry bool
@@ -140,23 +140,29 @@ func (x *Txn) CycleAmong(posted []string) []string {
 	for len(path) > 0 {
 		top := &path[len(path)-1]
 		if len(top.rest) == 0 {
-			onPath[top.at], path = false, path[:len(path)-1]
+			onPath[top.at] = false
+			path = path[:len(path)-1]
 			continue
 		}
 		next := top.rest[0]
 		top.rest = top.rest[1:]
-		if closes, seen := onPath[next]; closes {
+		closes, seen := onPath[next]
+		if closes {
+			start := slices.IndexFunc(path, func(v visit) bool { return v.at == next })
 			var cycle []string
-			for _, v := range slices.Backward(path[slices.IndexFunc(path, func(v visit) bool { return v.at == next }):]) {
+			for _, v := range slices.Backward(path[start:]) {
 				if !v.at.isEntry {
 					cycle = append(cycle, v.at.name)
 				}
 			}
 			return cycle
-		} else if !seen {
-			if rest := x.waitersBehind(next, &peek); len(rest) > 0 {
-				onPath[next], path = true, append(path, visit{next, rest})
-			}
+		}
+		if seen {
+			continue
+		}
+		if rest := x.waitersBehind(next, &peek); len(rest) > 0 {
+			onPath[next] = true
+			path = append(path, visit{next, rest})
 		}
 	}
 	return nil
@@ -165,7 +171,7 @@ func (x *Txn) CycleAmong(posted []string) []string {
 // waitersBehind lists the nodes that wait directly for n. It is meant for a Txn that has posted items, or has retried the
 // children of a job.
 func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
-	add := func(_, key string) bool {
+	add := func(key string) bool {
 		x.s.budget.Spend(budget.Read)
 		waiters = append(waiters, waitNode{name: key})
 		return true
@@ -174,10 +180,10 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 		eachPair(&x.b.followers.pairs, n.name+"\x00", func(_, key string) bool {
 			staged := leaseTable.staged(x).lookup(key)
 			hasLostEntry := staged != nil && x.AtLevel(Level6) && !slices.Contains(staged.v.GetAfter(), n.name)
-			return hasLostEntry || add("", key)
+			return hasLostEntry || add(key)
 		})
 		// With an empty index, linked visits only the followers that this Txn has added.
-		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add("", l.Key) })
+		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add(l.Key) })
 		return waiters
 	}
 	l := peek.of(x.b.packedLease(n.name))
@@ -188,13 +194,13 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 		return nil
 	}
 	if l.Dependents > 0 {
-		x.Dependents(l, func(dependent *boardpb.Lease) bool { return add("", dependent.Key) })
+		x.Dependents(l, func(dependent *boardpb.Lease) bool { return add(dependent.Key) })
 	}
 	for _, g := range x.groupsMatching(n.name) {
 		if Covers(g.pattern, l) {
 			waiters = append(waiters, waitNode{g.pattern.text, true})
 		}
 	}
-	x.suspendedFor(n.name, func(parent *boardpb.Lease) bool { return add("", parent.Key) })
+	x.suspendedFor(n.name, func(parent *boardpb.Lease) bool { return add(parent.Key) })
 	return waiters
 }

@@ -28,6 +28,8 @@ func (b *Board) FairGroup(key string) (prefix string) {
 	return prefix
 }
 
+// groupPrefix cuts a key after the segment that follows the fixed segments of a rule's pattern. Under jobs/**, the key
+// jobs/ann/1 gives jobs/ann/. If that segment is the key's last, the key is a group of its own.
 func groupPrefix(rule Pattern, key string) string {
 	start := strings.LastIndexByte(rule.Prefix(), '/') + 1
 	if length := strings.IndexByte(key[start:], '/'); length >= 0 {

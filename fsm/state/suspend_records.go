@@ -8,7 +8,8 @@ import (
 )
 
 // A job may wait for other items or for the clock. Its wait is one JobWait, and one Awaited for each item. This file
-// stores and indexes those records, and suspend.go has their rules.
+// stores and indexes those records, and suspend.go has their rules. An item that a job has posted is its child. A child also has an
+// Awaited, in which the name of the wait is empty.
 
 var (
 	jobWaitTable = new(plainTable[*boardpb.JobWait]) // constant: the table, indexed by the waiting item and the name
@@ -114,7 +115,8 @@ func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 
 // followAwaited updates the indexes when the record of an awaited item changes from old to a. Either may be nil.
 func (b *board) followAwaited(id string, old, a *boardpb.Awaited) {
-	s, wait := &b.suspend, id[:strings.LastIndexByte(id, 0)]
+	s := &b.suspend
+	wait := id[:strings.LastIndexByte(id, 0)] // the id of the wait, which is the record's id without the awaited item
 	if was, is := askedKey(old), askedKey(a); was != is {
 		for _, watch := range b.triggers.stalls {
 			watch.countAsked(b, wait, was, -1)
@@ -178,12 +180,14 @@ func (x *Txn) commitAwaited(at uint64) {
 		old, _ := awaitedTable.on(b).get(ch.key)
 		var item *boardpb.Lease
 		if comesOrGoes := old == nil || ch.drop; comesOrGoes && b.schema.Retains() {
-			item = b.lease(ch.key[strings.LastIndexByte(ch.key, 0)+1:])
+			itemKey := ch.key[strings.LastIndexByte(ch.key, 0)+1:] // the last part of the id
+			item = b.lease(itemKey)
 		}
 		if item == nil || b.space(item.Key) == nil {
 			b.followAwaited(ch.key, old, ch.v)
 			continue
 		}
+		// Take the item off the lists and enter it anew. followExpiry skips either step if the item is awaited at that moment.
 		b.followExpiry(b.space(item.Key), item, -1)
 		b.followAwaited(ch.key, old, ch.v)
 		b.followExpiry(b.space(item.Key), item, +1)

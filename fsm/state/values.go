@@ -62,12 +62,13 @@ func (h *head) addVersion(e *boardpb.Entry) {
 func (h *head) removeVersion(p *packed) {
 	h.liveBytes -= p.entryBytes()
 	h.large.Remove(p.valueLength())
-	// Tests can switch this bug on: it frees the value's space now, although Views still show the value.
+	// Tests can switch this bug on: it frees the value's space now, although Views still show the value. Noted returns the
+	// function that frees it.
 	if planted.Bug("M69") && p.apart() != nil {
 		planted.Noted(p.apart().value).(func())()
 	}
 }
 
-// ForgetReplaced frees some of the old records that newer ones have replaced, if only Views below the log index floor show them.
-// It tells whether there may be more. Applying a log entry also frees some.
+// ForgetReplaced frees some of the records that newer ones have replaced. floor is a log index, and only records that no View at
+// or above it shows are freed. It tells whether there may be more. Applying a log entry also frees some.
 func (s *State) ForgetReplaced(floor uint64) (more bool) { return s.garbage.collect(floor) }

@@ -11,7 +11,7 @@ import (
 // forgotten the attempt. So the owner and the totals of such an unlisted attempt stay in the table of logs, under an id
 // of their own.
 
-// maxUnlisted is how many completed unlisted attempts a board keeps. It keeps the same number of other unlisted attempts. With
+// maxUnlisted is how many unlisted attempts a board keeps of each of two kinds: the completed ones, and all others. With
 // one limit for both, the completions of a fast queue would push out the attempt of a worker that has lost its connection.
 const maxUnlisted = 10_000
 
@@ -34,10 +34,10 @@ func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
 	}
 	item := x.ItemCounts(old.Key)
 	for _, p := range slices.Concat(old.Previous, l.GetPrevious()) {
-		leaves := all || !listsAttempt(l, p.Generation)
+		becomesUnlisted := all || !listsAttempt(l, p.Generation)
 		// A holder that ends its attempt sends its counts at that time. A later report from it matters only to a budget.
 		mayReport := budgeted || !endedByHolder(p)
-		if !leaves || !mayReport || x.UnlistedAttempt(old.Key, p.Generation) != nil {
+		if !becomesUnlisted || !mayReport || x.UnlistedAttempt(old.Key, p.Generation) != nil {
 			continue
 		}
 		a := &boardpb.UnlistedAttempt{Owner: strings.Clone(p.Owner), Counts: totalsOf(item, p.Generation), Added: addedOf(item, p.Generation),

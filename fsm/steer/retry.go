@@ -32,7 +32,7 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 		exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	// An earlier step or command may have retried an item and left its dependents, so visit items of any status.
 	r.anyStatus = op.Dependents
-	// Queued items may have saved steps to drop, although their status is not selected.
+	// Queued items may have saved steps to drop, although their status is not selected. For a single key, Pattern is that key.
 	if r.afresh && (!r.single() || r.onlyForgets(x.Lease(op.Items.Pattern))) {
 		r.anyStatus = true
 	}
@@ -42,7 +42,8 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	if r.upToRev == 0 {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
 	}
-	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) })
+	visitsUnselected := func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) }
+	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, visitsUnselected)
 }
 
 // onlyForgets tells whether an item is in the queue already, so that the retry only drops the saved steps of its job.
@@ -52,9 +53,11 @@ func (r retrier) onlyForgets(l *boardpb.Lease) bool {
 	return takesQueued && isQueued && r.x.HasSteps(l.Key)
 }
 
+// visit retries one item, and with r.dependents also its outdated items. finished is false if a later step must go on with it.
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
-	// The board parks an item whose result jobs have sent back too often. A reviewer that has the item in its After runs even
-	// then, and may retry it again. Check for a refusal first, or the reviewer would keep redoing itself as a dependent.
+	// A reviewer is a job that may send the result of an item back, by retrying that item. The board parks an item that was sent
+	// back too often. A reviewer that has the item in its After still runs, and may ask for another retry. That retry must be
+	// refused first. Otherwise it would redo the item's dependents, including the reviewer, again and again.
 	if r.x.AtLevel(state.Level6) && leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
 		if refused = r.check(l); refused != nil {
 			return r.skip(refused)
@@ -66,8 +69,8 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 		r.tally.Changed++
 		if !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
-			// The item is queued already. Requeue is needed only to store the note, or to end a delay or a job's wait.
 			r.x.ForgetSteps(l)
+			// The item is queued already. Requeue is needed only to store the note, or to end a delay or a job's wait.
 			if r.note != "" || l.Status() == delayed || l.Wait != "" {
 				board.Requeue(r.x, l, r.note)
 			}
@@ -151,7 +154,8 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 	r.entered[l.Key] = true
 	for path := []descent{descentOf(l)}; !r.full(); {
 		if next := r.nextPrerequisite(&path[len(path)-1]); next != nil {
-			r.entered[next.Key], path = true, append(path, descentOf(next))
+			r.entered[next.Key] = true
+			path = append(path, descentOf(next))
 			continue
 		}
 		key := path[len(path)-1].key
@@ -176,7 +180,7 @@ func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 		r.descended++
 		if !strings.Contains(entry, "*") {
 			consider(entry)
-		} else if d.from != "" || !r.entered[entry] {
+		} else if d.from != "" || !r.entered[entry] { // the search of this pattern goes on, or begins
 			r.entered[entry] = true
 			p, _ := state.ParsePattern(entry)
 			r.x.ItemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
@@ -187,11 +191,12 @@ func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 				return next == nil && strings.HasPrefix(key, p.Prefix())
 			})
 			if next != nil {
-				d.from = next.Key + "\x00"
+				d.from = next.Key + "\x00" // the next call goes on just after this key
 				return next
 			}
 		}
-		d.waits, d.from = d.waits[1:], ""
+		d.waits = d.waits[1:]
+		d.from = ""
 	}
 	return next
 }

@@ -39,8 +39,9 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
-		// Items of this queue may set off triggers whose items others wait for. Those waits depend on whether this queue can run.
 		x.PutRule(rule)
+		// An item of this queue may be a feeder: it sets off a trigger that posts items which others wait for. Those waits depend
+		// on whether this queue can run.
 		if old.Stops() != rule.Stops() || old.Open != rule.Open {
 			x.RecheckFeeders()
 		}
@@ -50,9 +51,12 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	case op.Open == nil, *op.Open && old.Open && x.AtLevel(state.Level4):
 	case *op.Open:
 		x.QueueOpened(p)
-	// The command declares the queue finished. Even if the queue was not open, that is a change if it ends the wait of an item.
-	case x.QueueFinished(p) && !old.Open:
-		changes = append(changes, "finished")
+	default: // the command declares the queue finished
+		endsWait := x.QueueFinished(p)
+		// applyChanges has listed this change if the queue was open. Otherwise it counts only if it ends the wait of an item.
+		if endsWait && !old.Open {
+			changes = append(changes, "finished")
+		}
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
 	if len(changes) > 0 {
@@ -66,10 +70,11 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 // applyChanges applies op to the copy of a rule, apart from budgets, and returns a phrase for each change.
 func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []string) {
 	say := func(set bool, ifSet, otherwise string) {
-		if !set {
-			ifSet = otherwise
+		if set {
+			changes = append(changes, ifSet)
+		} else {
+			changes = append(changes, otherwise)
 		}
-		changes = append(changes, ifSet)
 	}
 	if op.Paused != nil && *op.Paused != rule.Paused {
 		rule.Paused = *op.Paused
@@ -108,7 +113,7 @@ type Aftermath struct{ eased, finished []state.Pattern }
 
 // AftermathOf looks at a Txn that is about to commit.
 func AftermathOf(x *state.Txn) Aftermath {
-	// The board has work left for later log entries. It looks at all waiting claims when that is done, so eased can stay empty.
+	// An unsettled board has work left for later log entries. It looks at all waiting claims afterwards, so eased can stay empty.
 	if x.Unsettled() {
 		return Aftermath{finished: x.FinishedRules()}
 	}
@@ -147,8 +152,8 @@ func endFinished(x *state.Txn, queue state.Pattern) {
 	rule := state.CloneRule(x.Rule(queue.String()))
 	rule.Finishing = false
 	x.PutRule(rule)
-	for _, w := range x.WaitsOf("") {
-		if w.Next == nil {
+	for _, w := range x.WaitsOf("") { // "" stands for all loops
+		if w.Next == nil { // w is no claim for the next item of a queue
 			continue
 		}
 		if p, _ := state.ParsePattern(w.Next.Pattern); queue.Covers(p) && !x.IsOpen(p) {

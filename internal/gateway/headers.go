@@ -59,17 +59,22 @@ func (g *gateway) isProxyOrigin(origin string) bool {
 	return slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
 }
 
-// anyPageCanPost tells whether a write may come from a page on another port of a proxy's name. Browsers send no Sec-Fetch-Site over
-// plain HTTP. But before such a page sends JSON, a token or another method, they ask for permission (a CORS preflight), which no node
-// grants. So only a POST without JSON or a token is suspect.
+// anyPageCanPost tells whether r is a write that any web page could have sent, such as a page on another port of a proxy's host.
+// Sec-Fetch-Site does not always expose such a page, because browsers leave that header out over plain HTTP. But to send JSON, a
+// token or a write other than POST, the page needs permission (a CORS preflight), which no node grants. So only a POST without JSON
+// or a token is suspect.
 func anyPageCanPost(r *http.Request) bool {
 	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	return r.Method == http.MethodPost && r.Header.Get("Sec-Fetch-Site") != "same-origin" &&
-		(err != nil || media != "application/json") && !strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if r.Method != http.MethodPost || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+		return false
+	}
+	isJSON := err == nil && media == "application/json"
+	return !isJSON && !strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
 }
 
 // namesUpstream tells whether host may be a proxy's own name for the nodes, which nginx sends as Host by default.
-// Nobody can register a name without a dot, and TLS stops a browser that the local network has misled.
+// It accepts only a name without a dot, because no attacker can register one. The local network could still point such a name at
+// the node, so TLS is required too: a browser would then refuse the node's certificate.
 func (g *gateway) namesUpstream(r *http.Request, host string) bool {
 	return r.TLS != nil && len(g.node.ProxyHosts()) > 0 && !strings.ContainsAny(host, ".:")
 }

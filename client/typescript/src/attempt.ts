@@ -66,7 +66,7 @@ export type Slot = {
 /** The answer to a claim, and when the claim was sent. The lease cannot have begun before that. */
 export type Granted = { grant: Answer; askedAt: number };
 
-/** The board grants an item with files only if the claim has the first of these headers, which promises to fetch them. */
+/** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
 export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
 
 /** The attempt whose job makes a call. */
@@ -126,7 +126,7 @@ export class Attempt {
 
   #onWaitError(error: Error): void {
     const interrupt = () => this.#interrupt(error);
-    excuse(error, interrupt);
+    excuse(error, interrupt); // If the job leaves this error unhandled, that interrupts the attempt instead of ending the process.
     if (error instanceof Suspended) {
       this.lease.stop();
       this.lease.job.abort(error);
@@ -155,6 +155,7 @@ export class Attempt {
     const { session } = this.lease;
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
     try {
+      // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
       const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
       const answer = await session.send("POST", path, { ...call, query: { ...query, news_rev: rev } });
       this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
@@ -175,7 +176,7 @@ export class Attempt {
         this.#stopWaiting = reject;
         Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
       }).finally(() => (this.#pending.jobEnded = true));
-      this.#steps.mustRead = true;
+      this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
       this.waits.checkReturn();
       const unawaited = this.#pending.leftBehind();
@@ -193,11 +194,11 @@ export class Attempt {
       return "done";
     } catch (error) {
       // A wait that is still on its way may suspend the item during close(). So this notes first whether a wait has ended the job.
-      const wasEndedByWait = this.waits.ending;
+      const endingByWait = this.waits.ending;
       this.#steps.close();
       await this.waits.close();
-      if (!(this.waits.ending instanceof Suspended)) return await this.#settle(wasEndedByWait ?? this.#steps.explain(error));
-      if (!wasEndedByWait && !lease.loss)
+      if (!(this.waits.ending instanceof Suspended)) return await this.#settle(endingByWait ?? this.#steps.explain(error));
+      if (!endingByWait && !lease.loss)
         this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
       return "waiting";
     }
@@ -311,7 +312,8 @@ export class Attempt {
       if (lease.loss) throw lease.loss;
       if (error instanceof RetryAfter) {
         const plain = { retry_after_ms: error.delayMs, disk_limit: error instanceof NeedsOtherDisk ? error.limit : undefined };
-        await this.#end("release", { ...(error instanceof PauseWorker ? { pause_worker_ms: error.delayMs } : plain), reason }, plain);
+        const delay = error instanceof PauseWorker ? { pause_worker_ms: error.delayMs } : plain;
+        await this.#end("release", { ...delay, reason }, plain);
       } else if (lease.job.signal.aborted || lease.gaveUp) {
         await this.#end("release", { refund: true }); // The trouble was the cluster's, not the item's.
       } else {

@@ -8,11 +8,11 @@ import type { Answer } from "./types.js";
 
 /**
  * Returns the answer of GET /queue, and adds `left`, the number of items that can still end without a person's help.
- * Feeders are items elsewhere for which a trigger will post into this queue. A caller that polls passes 0 for `feeders` at first.
- * After that it passes `posted_before` of the last answer, so that it awaits only the feeders that existed when it began.
+ * Feeders are items elsewhere for which a trigger will post into this queue. A caller that polls awaits only the feeders that existed
+ * when it began. So it passes 0 for `postedBefore` at first, and after that `feeders.posted_before` of the last answer.
  */
-export async function countQueue(session: Session, pattern: string, feeders: number, call: Call): Promise<Answer> {
-  const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders } }).catch((error) => {
+export async function countQueue(session: Session, pattern: string, postedBefore: number, call: Call): Promise<Answer> {
+  const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders: postedBefore } }).catch((error) => {
     if (!lacks("feeders", error)) throw error;
     return session.send("GET", "queue", { ...call, query: { pattern } });
   });

@@ -50,7 +50,8 @@ func (r *rideOuts) leftMs(l *boardpb.Lease) int64 {
 	// If the worker leaves the item to another worker (wait.For), that one is asked next. It is always a better worker, so the chain
 	// ends. A worker with --retry-for has no ride-out.
 	for worker := r.workers[first].loop; worker != nil && worker.Process.Policy.GetRetryForMs() == 0; {
-		wait := r.crew.WaitOf(worker, l, true)
+		const isLastAttempt = true
+		wait := r.crew.WaitOf(worker, l, isLastAttempt)
 		if wait.Why == boardpb.FieldRidingOut {
 			return wait.Ms
 		}

@@ -51,12 +51,12 @@ func hashOf(loop *boardpb.Loop) uint64 {
 	return h.Sum64()
 }
 
-// takesRetries is false for a failing worker without retry_for_ms. Its own rules leave items to the others,
-// so both would wait for ever.
+// takesRetries tells whether a retry may be left to a worker. It is false for a worker that is shutting down. It is also false for
+// a failing worker without retry_for_ms, which leaves items to the other workers itself: each side would wait for the other.
 func (f *Fleet) takesRetries(worker *boardpb.Loop) bool {
 	record := f.board.FailureStreak(worker)
-	mayRideOut := Ms(worker) == 0 && record.GetFailures() > 0
-	return !mayRideOut && !record.GetHistory().GetDraining()
+	mayLeaveToOthers := Ms(worker) == 0 && record.GetFailures() > 0
+	return !mayLeaveToOthers && !record.GetHistory().GetDraining()
 }
 
 // findSlot looks for a slot that may take an item and for which fits returns true. It returns that slot's worker, or nil.
@@ -125,15 +125,18 @@ func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 	return f.findSlot(l, func(w worker, slot uint32) bool { return f.rank(l, w, slot) < own })
 }
 
+// isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.
 func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
-	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause
+	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause early
 	switch {
-	// The item has failed on a slot that has never succeeded, so it waits longer for a second slot.
+	// HandedOver means that the item has failed on a slot that has never succeeded. So it waits longer for a second slot.
 	case !last && l.Retries.HandedOver:
 		return 0 <= waitedMs && waitedMs < longestPauseMs
 	case !last:
 		return 0 <= waitedMs && waitedMs < preferenceMs
-	case l.GetLineage().GetParentPoster() != "": // the job that has posted it may be waiting for it in the better slot
+	// This is the last attempt at an item that a job has posted. That job may occupy the better slot while it waits for the item,
+	// so the item's wait needs a limit.
+	case l.GetLineage().GetParentPoster() != "":
 		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
 	}
 	return true // A last attempt waits without limit, because a broken slot is always free, while the others may be busy for hours.

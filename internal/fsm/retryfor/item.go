@@ -18,36 +18,39 @@ const (
 // Ms is the time for which the worker of a loop retries an item, or 0 if this package does not apply to it.
 func Ms(loop *boardpb.Loop) int64 { return loop.GetProcess().GetPolicy().GetRetryForMs() }
 
-// AfterFailure decides what follows when the job of a held lease fails: a pause of at least askedMs, or parking.
+// AfterFailure decides what follows when the job of a held lease fails: a pause of at least askedMs, or parking. The next try
+// may go to another slot. A slot runs one job of a worker at a time, and claims through a loop, its session.
 func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries, park bool) {
 	loop := b.Loop(l.Loop)
 	r = failedOn(loop, l)
-	usedAttempts := leaseinfo.UsedAttempts(l) >= l.MaxAttempts
+	hasAttemptsLeft := leaseinfo.UsedAttempts(l) < l.MaxAttempts
 	leftMs := r.RetryForMs - r.PausedMs
 	pauseMs := doublingPauseMs(r.Failures)
 	r.Failures++
 
 	switch {
 	case leftMs > 0 && handsOver(b, l, pauseMs):
-		r.HandedOver, pauseMs = true, firstPauseMs
+		r.HandedOver = true
+		pauseMs = firstPauseMs
 	case leftMs > 0:
 		pauseMs = min(pauseMs, leftMs)
 	// The time for retries is used up, but the item has attempts left, so it gets the usual pause.
-	case !usedAttempts:
-	// Time and attempts are used up. The item is parked if it has had its extra try on a second slot, or if there is no second slot. A
-	// slot runs one job of a worker at a time.
+	case hasAttemptsLeft:
+	// Time and attempts are used up. The item is parked if it has had its extra try on a second slot, or if there is no second slot.
 	case l.Retries.GetNeedsSecondSlot() || !NewFleet(b, loop).hasSecondSlot(l):
 		return r, true
 	default: // this slot may be broken, so another slot gets one more try
-		r.NeedsSecondSlot, pauseMs = true, firstPauseMs
+		r.NeedsSecondSlot = true
+		pauseMs = firstPauseMs
 	}
 	r.PauseMs = max(pauseMs, askedMs)
 	r.PausedMs += r.PauseMs
 	return r, false
 }
 
-// handsOver tells whether a second slot should try an item at once, before a long pause. A slot that has never succeeded
-// may be dead. The item would then sleep through two long pauses, which may be all the time between two outages.
+// handsOver tells whether a second slot should try an item at once, before a long pause. That happens once, if the item has
+// failed on a slot that has never succeeded and so may be dead. Without the handover, such a slot could make the item sleep
+// through two long pauses, which may be all the time between two outages.
 func handsOver(b Board, l *boardpb.Lease, pauseMs int64) bool {
 	if isLong := 2*pauseMs > longestPauseMs; !isLong || l.Retries.GetHandedOver() {
 		return false
@@ -64,8 +67,8 @@ func AfterCrashOrCheck(b Board, l *boardpb.Lease, askedMs int64) *boardpb.Retrie
 	return r
 }
 
-// AfterCutPause returns the record of an item whose delay somebody ends or replaces. The rest of its pause must not
-// count, or a few hopeful retries during an outage would park it.
+// AfterCutPause returns the record of an item whose delay somebody ends or replaces. The rest of its pause is taken
+// out of PausedMs. Otherwise a few retries by hand during an outage would use up the item's time for retries, and park it.
 func AfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
 	if l.Retries == nil || l.Retries.NeedsSecondSlot {
 		return l.Retries

@@ -46,7 +46,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem.Write(w, refused.Result)
 		return
 	}
-	s.guided, s.guideID = &h.guided, guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
+	s.guided = &h.guided
+	s.guideID = guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
 	defer h.waits.register(w, r, s)()
 	// The SDK gets a context that is never cancelled, because it would send an empty answer when the node shuts down.
 	// Instead, s.endCalls ends the tool call, and the model is told why.
@@ -77,12 +78,15 @@ func (w *answerWriter) FlushError() error {
 // more closely.
 var boardName = lazyregexp.New(`^[\w.-]{0,64}$`)
 
+// parse reads the caller, the board and the toolsets from a request. Its error is a *client.Error.
 func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {
 	refuse := func(field, message, hint string) (*session, toolset.Set, error) {
 		return nil, toolset.Set{}, &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: message, Hint: hint}}
 	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
-	board, toolsets, key := strings.Join(query["board"], ","), strings.Join(query["toolsets"], ","), r.Header.Get("Idempotency-Key")
+	board := strings.Join(query["board"], ",")
+	toolsets := strings.Join(query["toolsets"], ",")
+	key := r.Header.Get("Idempotency-Key")
 	query.Del("board")
 	query.Del("toolsets")
 	who := caller.From(r.Context())

@@ -22,7 +22,7 @@ type Window struct {
 	extra    int64 // beyond smallestWindow
 	flows    int64
 	underWay int64
-	quickest time.Duration // of all confirmations, which is taken for the delay of the empty link
+	quickest time.Duration // the shortest wait for a confirmation so far; it stands for the delay of the empty link
 	usedAt   time.Time
 }
 
@@ -54,7 +54,8 @@ func (f *Flow) Close() {
 	w := f.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.flows, w.usedAt = w.flows-1, time.Now()
+	w.flows--
+	w.usedAt = time.Now()
 	w.underWay -= f.sent - f.confirmed
 }
 
@@ -70,7 +71,8 @@ func (f *Flow) Next(left int64) int64 {
 		return 0
 	}
 	n := min(max(share/4, smallestPiece), LargestPiece, left)
-	f.sent, w.underWay = f.sent+n, w.underWay+n
+	f.sent += n
+	w.underWay += n
 	f.pieces = append(f.pieces, piece{f.sent, time.Now()})
 	return n
 }
@@ -84,8 +86,10 @@ func (f *Flow) Confirm(offset int64) {
 	// The window grows only while a good part of it is in use, because many small files prove nothing about a larger window.
 	inUse := w.underWay
 	for ; len(f.pieces) > 0 && f.pieces[0].end <= offset; f.pieces = f.pieces[1:] {
-		took, bytes := max(time.Since(f.pieces[0].sentAt), 1), f.pieces[0].end-f.confirmed
-		f.confirmed, w.underWay = f.confirmed+bytes, w.underWay-bytes
+		took := max(time.Since(f.pieces[0].sentAt), 1) // never 0, which in w.quickest means "not measured"
+		bytes := f.pieces[0].end - f.confirmed
+		f.confirmed += bytes
+		w.underWay -= bytes
 		if w.quickest == 0 || took < w.quickest {
 			w.quickest = took
 		}

@@ -14,8 +14,8 @@ type Gate struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody listens
 	running int           // steps and posts
-	waits   int           // that are under way
-	sleep   string        // the name of the one among them that is a sleep
+	waits   int           // the waits that have shut the gate or are in line to shut it
+	sleep   string        // the name of the wait that is a sleep, if any
 	shut    bool
 	used    map[string]bool // the names of the waits that are over
 	ended   error
@@ -25,6 +25,7 @@ type Gate struct {
 func (g *Gate) Enter(ctx context.Context) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	// While another step or post runs, no wait can have shut the gate, so this one may enter too.
 	err := g.await(ctx, func() bool { return g.waits == 0 || g.running > 0 })
 	if err == nil {
 		g.running++
@@ -75,7 +76,8 @@ func (g *Gate) Open(name string, answered bool) {
 	if g.used == nil {
 		g.used = map[string]bool{}
 	}
-	g.used[name], g.shut = answered, false
+	g.used[name] = answered
+	g.shut = false
 	g.endWait()
 }
 
@@ -88,7 +90,8 @@ func (g *Gate) End(cause error) {
 }
 
 func (g *Gate) endWait() {
-	g.waits, g.sleep = g.waits-1, ""
+	g.waits--
+	g.sleep = ""
 	g.announce()
 }
 

@@ -14,7 +14,7 @@ import (
 const recheckRestRatio = 10
 
 // losses are the files that this node has found missing or damaged since its start. A repair may go through another
-// node, or straight to the store, so each status makes this node look again.
+// node, or straight to the store, so each request for the node's status makes it look again.
 type losses struct {
 	files     sync.Map // *loss by hash
 	recheck   cachedTest
@@ -60,9 +60,11 @@ func (s *Service) recheckLosses(ctx context.Context) error {
 	return nil
 }
 
-// recheck begins at the block that failed before, so that each status reads little of a file that stays damaged.
+// recheck returns nil if a lost file is sound again. It reads a damaged file from the block that failed before, so that little is
+// read of a file that stays damaged.
 func (s *Service) recheck(ctx context.Context, l *loss) error {
-	if err := s.checkOwnCopy(ctx, l.file, false); err != nil || !l.damaged {
+	const everyByte = false // only check that the parts exist, which is enough for a file that was missing
+	if err := s.checkOwnCopy(ctx, l.file, everyByte); err != nil || !l.damaged {
 		return err
 	}
 	return s.read(ctx, placeOf(s.node().View().StoredFile(l.file.Sha256)), l.file, l.badFrom, l.file.Size, func(sound []byte) error {
@@ -74,7 +76,7 @@ func (s *Service) recheck(ctx context.Context, l *loss) error {
 // lossWarning returns the status's warning about lost files, or "". It names no file, because the status is also read by callers
 // who may not see that file's key.
 func (s *Service) lossWarning() string {
-	if s.losses.exist() {
+	if s.losses.exist() { // start recheckLosses, which may clear them
 		s.losses.recheck.expire()
 		s.losses.recheck.awaitBriefly()
 	}

@@ -106,7 +106,7 @@ func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirep
 
 func (u *upload) run(ctx context.Context, view *state.View, start *wirepb.UploadStart, body io.Reader) error {
 	err := u.s.prepareWrite(ctx, view)
-	// Record that the cluster has no shared store. Otherwise the status would not say why workers stall.
+	// If the cluster has no shared store, record that. Otherwise the node's status would not say why workers stall.
 	if errors.Is(err, errNotShared) && !u.s.Configured {
 		u.s.noteFailure(err)
 	}
@@ -177,8 +177,12 @@ func (u *upload) resume(ctx context.Context, view *state.View, token string) err
 	if len(m.Parts) > minParts+int(m.size()/smallPieceBytes) {
 		return refuse(refusal.BadField("length", "the upload has too many small pieces", "upload the file in pieces of at least 64 KiB"))
 	}
-	u.change(func() { u.parts, u.checkpoint, u.stored, u.received = m.Parts, checkpoint, m.size(), m.size() })
-	if isID(m.Previous) {
+	u.change(func() {
+		u.parts = m.Parts
+		u.checkpoint = checkpoint
+		u.stored, u.received = m.size(), m.size()
+	})
+	if isID(m.Previous) { // the caller has got this checkpoint, so it no longer needs the one before
 		if err := u.s.Store.Remove(ctx, u.at.part(checkpointPrefix+m.Previous)); err != nil {
 			return err
 		}
@@ -282,7 +286,7 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	}
 	end := &boardpb.UploadEnd{Id: u.at.upload, Sha256: u.sum, Ticket: randomID()}
 	older := s.node().View().StoredFile(u.sum)
-	// The store has this content already. The new copy replaces the old one if that is another cluster's, or is lost or damaged.
+	// The store may have this content already. The new copy then replaces the old one if that is another cluster's, lost or damaged.
 	if older != nil && older.Upload != u.at.upload {
 		if older.Owner != u.at.owner {
 			end.Replaces = older.Upload
@@ -305,7 +309,11 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	if u.checkpoint != "" {
 		_ = s.removeParts(ctx, u.at, checkpointPrefix) // if this fails, the checkpoints are deleted with the file
 	}
-	u.change(func() { u.file, u.stored, u.checkpoint = file, file.Size, "" })
+	u.change(func() {
+		u.file = file
+		u.stored = file.Size
+		u.checkpoint = ""
+	})
 	return nil
 }
 
@@ -313,7 +321,8 @@ func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 func (u *upload) cleanUp(ctx context.Context, cause error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupWait)
 	defer cancel()
-	// Nobody continues an upload that has no checkpoint, or that has no board: that is a copy which the node makes itself.
+	// Nobody continues an upload without a checkpoint, or one without a board, which is a copy that the node makes for itself.
+	// If the store is full, the upload is discarded too.
 	if u.checkpoint == "" || u.record.Board == "" || errors.Is(cause, blob.ErrFull) {
 		u.discard(ctx)
 	}
@@ -330,7 +339,8 @@ func (u *upload) discard(ctx context.Context) {
 func (u *upload) removeIfDiscarded(ctx context.Context) {
 	view, err := u.s.freshView(ctx)
 	if err == nil && view.Upload(u.at.upload) == nil {
-		// The state machine records it again unless it has become a file. With this hash, no other stream can finish it.
+		// The state machine records the upload again, unless it has become a file. The hash of all zeros matches no content, so
+		// no other stream can finish the upload meanwhile.
 		again := &boardpb.UploadBegin{Id: u.at.upload, Owner: u.at.owner, Principal: u.record.Principal, Sha256: strings.Repeat("0", attachname.HashDigits)}
 		_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadBegin{UploadBegin: again}}) // the view shows what came of it
 		u.discard(ctx)

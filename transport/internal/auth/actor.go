@@ -31,7 +31,8 @@ const (
 	ClientHeader = "x-raftboard-client"
 	TokenHeader  = "authorization"
 
-	newsWait = 2 * time.Second // for this node to catch up, when it does not know a credential
+	// newsWait is how long this node may take to catch up with the log when it does not know a credential.
+	newsWait = 2 * time.Second
 
 	// newsWaitInOutage replaces newsWait while the node cannot catch up. It is short, because a client waits only 450 ms on its
 	// last try. If the refusal came later, the client would report an unknown outcome instead of "nothing was done".
@@ -55,7 +56,7 @@ type Authenticator struct {
 // unauthenticated without a credential, forbidden for a name that is not the credential's, and bad_request for a malformed name.
 func (s *Authenticator) ResolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
 	md, _ := metadata.FromIncomingContext(ctx)
-	roles := cutRoles(md)
+	roles := cutRoles(md) // the roles to which the call limits itself, or nil
 	actor, refused := s.identify(ctx, md)
 	if refused != nil || roles == nil {
 		return actor, refused

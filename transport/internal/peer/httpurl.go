@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// checkURLEvery is how often the record is checked even if the list of nodes has not changed. A rise of the feature level can
-	// make the URL due, and does not change that list.
+	// checkURLEvery is how often the record is checked even if the list of nodes has not changed. The record needs its URL
+	// once the cluster reaches feature level 6, which does not change that list.
 	checkURLEvery = time.Second
 	retryURLAfter = 100 * time.Millisecond
 )
@@ -33,11 +33,13 @@ func (e *Enlistment) ownRecord(n *node.Node) *boardpb.Node {
 func (e *Enlistment) KeepURLRecorded(ctx context.Context, n *node.Node) {
 	retry := retryURLAfter
 	for {
-		changed, pause := e.member.Roster().Outdated, checkURLEvery
+		changed := e.member.Roster().Outdated
+		pause := checkURLEvery
 		if e.urlIsOutdated(n) {
 			if err := e.recordURL(ctx, n); err != nil {
 				e.logger.Debug("the HTTP URL of this node is not recorded yet", "error", err)
-				pause, retry = retry, min(2*retry, checkURLEvery)
+				pause = retry
+				retry = min(2*retry, checkURLEvery)
 			}
 		}
 		select {

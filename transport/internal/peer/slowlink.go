@@ -19,7 +19,8 @@ func (f *Forwarder) Transferring() bool {
 	// Thousands of callers may ask, so the answer is cached for a short time.
 	if time.Since(f.lookedAt) >= transfer.Step/2 {
 		s := f.current[forCommands]
-		f.lookedAt, f.transferring = time.Now(), s != nil && !f.leaderless && s.transferring()
+		f.lookedAt = time.Now()
+		f.transferring = s != nil && !f.leaderless && s.transferring()
 	}
 	return f.transferring
 }
@@ -27,10 +28,10 @@ func (f *Forwarder) Transferring() bool {
 func (s *forwardStream) transferring() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	const leaderIsAlive = true // Raft reports that
 	for _, call := range s.pending {
-		// fenceTry is the usual timeout of one call to the leader. true says that the leader is known to be alive: Raft reports
-		// that.
-		if call.transfer.Age() >= slowForward && call.transfer.Progressing(fenceTry, true) {
+		// fenceTry is the usual timeout of one call to the leader.
+		if call.transfer.Age() >= slowForward && call.transfer.Progressing(fenceTry, leaderIsAlive) {
 			return true
 		}
 	}

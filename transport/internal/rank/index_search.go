@@ -50,8 +50,9 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 		return
 	}
 	r := &l.reader
+	// caches takes room in the cache for a list of so many bytes, and tells whether there was enough.
 	caches := func(bytes int) bool {
-		if s.file == nil {
+		if s.file == nil { // the segment is in memory anyway
 			return false
 		}
 		l.room -= bytesPerList + bytes
@@ -62,7 +63,7 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 			if r.family != family {
 				continue
 			}
-			if term := l.query.termOf(r.word); term>>1 == stem {
+			if term := l.query.termOf(r.word); term>>1 == stem { // the terms of stem n are 2n and 2n+1
 				visit(list{term, r.postings})
 				if caches(len(r.postings)) {
 					lists = append(lists, list{term, bytes.Clone(r.postings)})
@@ -70,7 +71,7 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 			}
 		}
 	}
-	if caches(0) {
+	if caches(0) { // the room never grows, so this is true only if all lists have fitted
 		l.cached[stemIn{s, stem}] = lists
 	}
 }
@@ -82,7 +83,8 @@ func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b i
 		return nil, nil
 	}
 	r.Documents, r.words = selected.documents, selected.words
-	words, best := newLookup(r.query), topHits{n: n, order: order}
+	words := newLookup(r.query)
+	best := topHits{n: n, order: order}
 	most := r.countDocuments(x, words, selected.parts)
 	sheet := scoreSheet{weights: r.weights(), average: float64(r.words) / float64(r.Documents), places: make([]uint16, min(len(x.lengths), segmentDocuments)),
 		notes: make([]note, 0, most), found: make([]uint16, 0, most)}
@@ -118,15 +120,18 @@ func (r *Ranking) countDocuments(x *Index, words *lookup, parts []Part) (most in
 				matches += n
 			}
 		}
-		parts, most = parts[s.documents:], max(most, min(matches, s.documents))
+		parts = parts[s.documents:]
+		most = max(most, min(matches, s.documents))
 	}
 	return most
 }
 
+// markDocuments sets the bit in seen of each searched document in the postings.
 func markDocuments(seen []uint64, postings []byte, parts []Part) {
 	var id uint32
 	for gap := range postingsIn(postings) {
 		id += gap
+		// Searched is the highest bit of a Part, so the division gives 1 for a searched document, and 0 for any other.
 		seen[id/64] |= uint64(parts[id]/Searched) << (id % 64)
 	}
 }
@@ -157,7 +162,7 @@ type note struct {
 	score  float64
 	counts [2]uint32 // of both terms of the current stem
 	id     uint16
-	exact  Part
+	exact  Part // the bit exact if the document has a word of the query without an added version, or else 0
 }
 
 func (s *scoreSheet) count(l list) {
@@ -201,9 +206,10 @@ func (s *scoreSheet) addScores(stem int) {
 func (s *scoreSheet) moveTo(best *topHits, from int) {
 	for i := range s.notes {
 		d := &s.notes[i]
-		// The third field is the hit's tier, of which a lower one ranks first. It gets the bit Last from the document's part, and
-		// the bit exact if the document does not have an exact word.
-		if hit := (Hit{from + int(d.id), d.score, uint64(s.parts[d.id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
+		// A lower tier ranks first. A document falls behind if its part has the bit Last, or if it has no exact word.
+		inexact := d.exact ^ exact
+		tier := uint64(s.parts[d.id]&Last | inexact)
+		if hit := (Hit{ID: from + int(d.id), Score: d.score, tier: tier}); best.mayTake(hit) {
 			best.add(hit)
 		}
 		s.places[d.id] = 0

@@ -16,7 +16,8 @@ func (r *Ranking) Snippet(text []byte, size int) (snippet string, cut bool) {
 	if len(text) > size {
 		first, last := r.densest(text, size*2/3)
 		// Two thirds of the spare room go behind the matches, because what follows a word says more than what precedes it.
-		from = max(0, min(first-(size-(last-first))/3, len(text)-size))
+		spare := size - (last - first)
+		from = max(0, min(first-spare/3, len(text)-size))
 		to = from + size
 	}
 	if from > 0 {
@@ -57,14 +58,16 @@ func (r *Ranking) densest(text []byte, span int) (first, last int) {
 		if counts[term] == 1 {
 			score += weights[term]
 		}
-		for window = append(window, match{at, term}); at-window[0].at > span; window = window[1:] {
+		window = append(window, match{at, term})
+		for ; at-window[0].at > span; window = window[1:] { // drop the matches that lie too far back
 			counts[window[0].term]--
 			if counts[window[0].term] == 0 {
 				score -= weights[window[0].term]
 			}
 		}
-		if score > best*(1+1e-9) {
-			best, first, last = score, window[0].at, at
+		if score > best*(1+1e-9) { // a rounding error must not let a later stretch beat an equal one
+			best = score
+			first, last = window[0].at, at
 		}
 	}}
 	s.split(text)

@@ -110,24 +110,27 @@ func joinEvents(page []*encodedEvent) *Sending {
 	if len(page) == 1 {
 		return &page[0].Sending
 	}
-	events, encoded := make([]*wirepb.WatchEvent, len(page)), true
+	events := make([]*wirepb.WatchEvent, len(page))
+	encoded := true
 	for i, m := range page {
-		events[i], encoded = m.event(), encoded && m.bytes != nil
+		events[i] = m.event()
+		encoded = encoded && m.bytes != nil
 	}
 	all := &Sending{WatchResponse: eventsOf(events...)}
 	if !encoded {
 		return all
 	}
-	var head []byte
+	var tag []byte // the same in all messages
 	size := 0
-	all.bytes = make(mem.BufferSlice, 1, 1+len(page))
+	all.bytes = make(mem.BufferSlice, 1, 1+len(page)) // the first buffer is for the tag and the total length
 	for _, m := range page {
 		one := m.bytes[0].ReadOnlyData()
-		_, _, tag := protowire.ConsumeTag(one)
-		list, _ := protowire.ConsumeBytes(one[tag:])
-		head, size = one[:tag:tag], size+len(list) // no spare capacity, so the append below copies the tag
+		_, _, tagLength := protowire.ConsumeTag(one)
+		tag = one[:tagLength:tagLength] // no spare capacity, so AppendVarint below copies it
+		list, _ := protowire.ConsumeBytes(one[tagLength:])
+		size += len(list)
 		all.bytes = append(all.bytes, mem.SliceBuffer(list))
 	}
-	all.bytes[0] = mem.SliceBuffer(protowire.AppendVarint(head, uint64(size)))
+	all.bytes[0] = mem.SliceBuffer(protowire.AppendVarint(tag, uint64(size)))
 	return all
 }

@@ -23,20 +23,24 @@ def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
     numbers = checked_counts(amounts, ADD_EXAMPLE)
     if not hold.additions:
         hold.attempt_log.add(numbers)
-        return hold.session.reporter.hurry()
+        hold.session.reporter.hurry()
+        return
     if hold.attempt_log.shares_additions:
         with suppress(OSError):  # The disk with the job's file of counts may be full.
-            return hold.attempt_log.add(numbers)
+            hold.attempt_log.add(numbers)
+            return
     hold.additions.add(numbers)
 
 
 def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
     with hold.attempt_log.noting_refusal():
-        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.attempt_log.totals()
+        numbers = checked_counts(counts, "lease.progress(pages=3)")
+        before = hold.attempt_log.totals()
         hold.attempt_log.progress(text, numbers)
     for name, total in numbers.items():
         doubt = _doubt(hold, before, name, total)
-        if doubt and hold.steps.is_first_time((set_totals, name)):
+        topic = (set_totals, name)  # The function only serves as a tag that no other warning has.
+        if doubt and hold.steps.is_first_time(topic):
             hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
 
 

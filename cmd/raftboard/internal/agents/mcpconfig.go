@@ -20,6 +20,9 @@ import (
 	"raftboard/internal/worker/workpath"
 )
 
+// A host is the program that runs an agent, such as Claude Code. It either starts the bridge ("raftboard mcp") as its MCP server,
+// or calls a node over HTTP.
+
 type mcpConfigOptions struct {
 	mcpOptions
 	url, file   string
@@ -60,17 +63,23 @@ raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 }
 
 func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) error {
-	err := o.check(fs)
-	if err == nil && a.g.As != "" {
-		_, err = a.g.WhoAmI()
+	if err := o.check(fs); err != nil {
+		return err
+	}
+	if a.g.As != "" {
+		if _, err := a.g.WhoAmI(); err != nil {
+			return err
+		}
 	}
 	// A profile's cluster always has TLS, so no profile applies to a plain http:// address.
-	if err == nil && !strings.HasPrefix(o.url, "http://") {
-		err = a.remote.SignIn()
+	if !strings.HasPrefix(o.url, "http://") {
+		if err := a.remote.SignIn(); err != nil {
+			return err
+		}
 	}
+	var err error
 	server := mcpconfig.Server{Token: a.g.Token != "" && a.g.TokenFile == ""}
 	switch {
-	case err != nil:
 	case o.hook && host.Name != "claude-code":
 		err = exitcode.Usagef(a.console.Hint("{mcp-config claude-code --hook}"), "--hook is only for claude-code")
 	case o.hook && o.url != "" && o.agent == "":
@@ -84,10 +93,10 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 		o.agent = cmp.Or(o.agent, a.g.AsName(), host.Name)
 		server, err = a.httpServer(o)
 	}
-	if err == nil {
-		err = a.checkLoginMayActAs(ctx, o)
-	}
 	if err != nil {
+		return err
+	}
+	if err := a.checkLoginMayActAs(ctx, o); err != nil {
 		return err
 	}
 	if o.merge || fs.Changed("file") {
@@ -100,6 +109,13 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	if err != nil {
 		return err
 	}
+	a.warnOfHostQuirks(host, o)
+	a.adviseOnMCPLogin(host, server, o)
+	return nil
+}
+
+// warnOfHostQuirks says what the user must know about this particular host.
+func (a *app) warnOfHostQuirks(host mcpconfig.Host, o mcpConfigOptions) {
 	if host.Unattended != "" && !o.hook {
 		a.console.Warn("to run the agent unattended: %s", host.Unattended)
 	}
@@ -109,6 +125,10 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	if host.Name == "gemini" {
 		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or %s", hint.Local.Export("GEMINI_CLI_TRUST_WORKSPACE", "true"))
 	}
+}
+
+// adviseOnMCPLogin says how the host gets its token and the CA's certificate, and how to name its agents.
+func (a *app) adviseOnMCPLogin(host mcpconfig.Host, server mcpconfig.Server, o mcpConfigOptions) {
 	p := a.g.ProfileInUse()
 	// foreign means that --url names no node of the profile, and that the user has not chosen that profile with --profile. The advice
 	// then does not point to the profile's token, because the host would send it to whatever server is at --url.
@@ -131,7 +151,6 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	if o.agent != "" {
 		a.console.Warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)
 	}
-	return nil
 }
 
 // config returns what the options ask for, and the file where that usually goes.

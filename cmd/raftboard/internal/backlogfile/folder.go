@@ -34,32 +34,38 @@ func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 	if opts.Format != "" || opts.HeaderLine > 0 {
 		return nil, errorAt(0, "to read the rows of a file, name that file", "--format and --header-line do not apply to a folder")
 	}
-	_, badEncoding := r.encodingOf("", survey{})
+	_, badEncoding := r.encodingOf("", survey{}) // without input, this only checks the option --encoding
 	dir, badPath := filepath.Abs(dir)
 	root, err := filepath.EvalSymlinks(dir)
 	if err := cmp.Or(badEncoding, badPath, err, r.checkOptions(), r.locate(0, []string{"path"}), r.checkColumns(0)); err != nil {
 		return nil, err
 	}
-	top, inRepository := workpath.TopAbove(root)
-	// top is the folder at which Git's ignore rules begin. Outside a repository, as in an unpacked archive, that is the highest
-	// folder with a .gitignore.
-	for dir := root; !inRepository && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, ".gitignore")); err == nil {
-			top = dir
-		}
-	}
-	// An empty top means that no rules above root apply. An error of Ignored is dropped here, because readDir meets and reports it.
-	if top == "" || opts.NoIgnore || top == root {
-		top = ""
-	} else if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] {
-		top = ""
-		r.noteLoss("Git ignores this folder, but you have named it, so only the rules inside it apply")
-	}
+	top := r.ignoreRulesTop(ctx, root)
 	if err := r.readDir(ctx, root, ".", top); err != nil {
 		r.file.Close()
 		return nil, err
 	}
 	return r.result(), nil
+}
+
+// ignoreRulesTop returns the folder above root at which Git's ignore rules begin, or "" if no rules above root apply. Outside a
+// repository, as in an unpacked archive, the rules begin at the highest folder with a .gitignore.
+func (r *reader) ignoreRulesTop(ctx context.Context, root string) string {
+	top, inRepository := workpath.TopAbove(root)
+	for dir := root; !inRepository && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, ".gitignore")); err == nil {
+			top = dir
+		}
+	}
+	if top == "" || r.opts.NoIgnore || top == root {
+		return ""
+	}
+	// An error of Ignored is dropped here, because readDir meets and reports it.
+	if ignored, _ := gitrepo.Ignored(ctx, top, filepath.Dir(root), filepath.Base(root)); ignored[filepath.Base(root)] {
+		r.noteLoss("Git ignores this folder, but you have named it, so only the rules inside it apply")
+		return ""
+	}
+	return top
 }
 
 // readDir reads the folder root/within. top is the folder at which Git's ignore rules begin, or "" if none apply yet.
@@ -108,6 +114,7 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	return nil
 }
 
+// skip lists the current path as left out. loss says that it may hold text that the user wanted.
 func (r *reader) skip(reason string, loss bool) {
 	r.file.Skipped = append(r.file.Skipped, Skipped{r.path, reason, loss})
 }
@@ -152,6 +159,7 @@ func (r *reader) textOf(path string) string {
 func (r *reader) addParts(text string) error {
 	for line := 1; text != ""; {
 		end := min(len(text), partBytes)
+		// Shorten the part until it ends between two characters, and fits even with the quotes and escapes of a JSON string.
 		for end < len(text) && !utf8.RuneStart(text[end]) || len(render.AppendString(nil, text[:end])) > partBytes {
 			end -= 1 + end/64
 		}
@@ -164,7 +172,8 @@ func (r *reader) addParts(text string) error {
 		if err := r.add(line, render.AppendString(nil, text[:end]), []string{r.path}); err != nil {
 			return err
 		}
-		line, text = line+strings.Count(text[:end], "\n"), text[end:]
+		line += strings.Count(text[:end], "\n")
+		text = text[end:]
 	}
 	return nil
 }

@@ -54,11 +54,16 @@ type schemaFile struct {
 	Logs            yaml.Node `yaml:"keep_logs"`
 }
 
-// applyLogs reads keep_logs: one of YAML's booleans, or what board settings takes.
+// applyLogs reads keep_logs. It takes 1 and 0, as the command "board settings" does, and also YAML's booleans.
 func (f *schemaFile) applyLogs() error {
 	if keep, err := strconv.ParseBool(f.Logs.Value); err == nil {
 		f.KeepLogs = &keep
-	} else if !f.Logs.IsZero() && (f.Logs.Decode(&f.KeepLogs) != nil || f.KeepLogs == nil) {
+		return nil
+	}
+	if f.Logs.IsZero() { // the file has no keep_logs
+		return nil
+	}
+	if err := f.Logs.Decode(&f.KeepLogs); err != nil || f.KeepLogs == nil {
 		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("keep_logs (line %d) must be true, false, 1 or 0", f.Logs.Line), "keep_logs: false")
 	}
 	return nil

@@ -43,53 +43,59 @@ func settingsText(s *boardpb.BoardSettings) string {
 // restores the default.
 func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) error {
 	for _, arg := range args {
-		name, value, is := strings.Cut(arg, "=")
-		if name == "without" && is {
-			var err error
-			if s.Without, err = surfaces(strings.FieldsFunc(value, func(r rune) bool { return r == ',' })); err != nil {
-				return err
-			}
-			continue
-		}
-		if name == "keep_logs" {
-			keep, err := strconv.ParseBool(value)
-			if err != nil {
-				return exitcode.Usagef("keep_logs=1 stores what jobs print, and keep_logs=0 does not", "%q is neither 1 nor 0", value)
-			}
-			s.KeepLogs = &keep
-			continue
-		}
-		if !is && strings.Contains(arg, "*") && !strings.Contains(arg, ":") {
-			return exitcode.Usagef("to add it as a namespace, give "+hint.Quote(arg+":mode=shared"), "%q is a pattern without a setting", arg)
-		}
-		if !is {
-			return exitcode.Usagef("max_value_bytes=1MiB", "%q is not NAME=NUMBER", arg)
-		}
-		if declared, err := declareNamespace(s, name, value); err != nil {
-			return err
-		} else if declared {
-			continue
-		}
-		n, err := parseSetting(name, value)
-		if err != nil {
-			return exitcode.Usagef("max_value_bytes=1MiB keep_done_ms=24h keep_done=1000", "%q is not NAME=NUMBER: %v", arg, err)
-		}
-		known, err := changeNamespaces(con, s, name, n)
-		if err != nil {
+		if err := applySetting(con, s, arg); err != nil {
 			return err
 		}
-		for _, one := range allLimits() {
-			if one.Name == name {
-				known = true
-				if n > one.Most {
-					return exitcode.Usagef(fmt.Sprintf("%s=%d", name, one.Default), "%q is too large", arg)
-				}
-				one.Set(s, n)
+	}
+	return nil
+}
+
+// applySetting applies one argument of ChangeSettings.
+func applySetting(con *cli.Console, s *boardpb.BoardSettings, arg string) error {
+	name, value, hasValue := strings.Cut(arg, "=")
+	if name == "without" && hasValue {
+		var err error
+		s.Without, err = surfaces(strings.FieldsFunc(value, func(r rune) bool { return r == ',' }))
+		return err
+	}
+	if name == "keep_logs" {
+		keep, err := strconv.ParseBool(value)
+		if err != nil {
+			return exitcode.Usagef("keep_logs=1 stores what jobs print, and keep_logs=0 does not", "%q is neither 1 nor 0", value)
+		}
+		s.KeepLogs = &keep
+		return nil
+	}
+	if !hasValue && strings.Contains(arg, "*") && !strings.Contains(arg, ":") {
+		return exitcode.Usagef("to add it as a namespace, give "+hint.Quote(arg+":mode=shared"), "%q is a pattern without a setting", arg)
+	}
+	if !hasValue {
+		return exitcode.Usagef("max_value_bytes=1MiB", "%q is not NAME=NUMBER", arg)
+	}
+	// declareNamespace handles PATTERN:mode, PATTERN:writer and PATTERN:purpose.
+	if handled, err := declareNamespace(s, name, value); err != nil || handled {
+		return err
+	}
+	// All other settings are numbers, either of namespaces or of the board.
+	n, err := parseSetting(name, value)
+	if err != nil {
+		return exitcode.Usagef("max_value_bytes=1MiB keep_done_ms=24h keep_done=1000", "%q is not NAME=NUMBER: %v", arg, err)
+	}
+	known, err := changeNamespaces(con, s, name, n)
+	if err != nil {
+		return err
+	}
+	for _, one := range allLimits() {
+		if one.Name == name {
+			known = true
+			if n > one.Most {
+				return exitcode.Usagef(fmt.Sprintf("%s=%d", name, one.Default), "%q is too large", arg)
 			}
+			one.Set(s, n)
 		}
-		if !known {
-			return exitcode.Usagef(settingNames(), "%q is no setting of a board", name)
-		}
+	}
+	if !known {
+		return exitcode.Usagef(settingNames(), "%q is no setting of a board", name)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (v *ValueFlags) Read(in *userfile.Reader, args []string) ([]byte, error) {
 		return nil, err
 	case v.Text:
 		return render.AppendString(nil, string(raw)), userfile.CheckText("the text", string(raw))
-	case len(raw) == 0 && v.Field != "value": // the board decides whether it may be left out
+	case len(raw) == 0 && v.Field != "value": // the board decides whether a field other than "value" may be empty
 		return raw, nil
 	}
 	return raw, userfile.Value{Field: v.Field, Argument: literal, TextFlag: v.Field != patchField}.Check(raw)
@@ -96,18 +96,19 @@ func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []stri
 	if len(files) > 0 && len(args) == 0 && v.File == "" {
 		return []byte("null"), nil
 	}
-	raw, err := v.Read(in, args)
-	// The shell turns --attach *.pdf into one attachment and a value, so a value that names a file is suspect.
-	info, missing := os.Stat(First(args))
-	if len(files) == 0 || missing != nil {
-		return raw, err
+	raw, readErr := v.Read(in, args)
+	info, statErr := os.Stat(First(args))
+	if len(files) == 0 || statErr != nil {
+		return raw, readErr
 	}
+	// The value names a file. That is suspect, because the shell turns --attach *.pdf into one attachment and a value. It is
+	// refused if it is no valid value, or with --text, if that file lies beside an attached one.
 	textIsSibling := v.Text && !info.IsDir() && isLeftOut(args[0], files)
-	if err != nil || textIsSibling {
+	if readErr != nil || textIsSibling {
 		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory; to store the path itself, pipe it to --text -",
 			"%q is a file, and stands in the place of the value", args[0])
 	}
-	return raw, err
+	return raw, nil
 }
 
 // isLeftOut tells whether a file is in the same directory as an attached file, without being attached itself.

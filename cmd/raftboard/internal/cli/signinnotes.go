@@ -17,7 +17,8 @@ import (
 // signInNote says where the addresses and the credential came from, after a failure that they may have caused. The
 // hints of nodes and of the client know nothing of profiles.
 func (rem *Remote) signInNote(err error) string {
-	g, verb := rem.g, verbOf(rem.console.Command)
+	g := rem.g
+	verb := verbOf(rem.console.Command)
 	var r *boardpb.Result
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		r = e.Result
@@ -35,7 +36,9 @@ func (rem *Remote) signInNote(err error) string {
 	refusal, _ := errors.AsType[nodeRefusal](err)
 	tlsFailed := r.GetField() == client.FieldTLS
 	clusterUnavailable := r != nil && !rejected && !tlsFailed // the other codes were ruled out above
-	p := g.login.profile
+	p := g.login.profile                                      // nil if none is in use
+	// g.login.token and g.login.endpoints say that the token and the endpoints came from p.
+	// g.login.withheld says why a profile or its token was not used.
 	switch {
 	case g.login.withheld != "" && (rejected || tlsFailed):
 		return g.login.withheld

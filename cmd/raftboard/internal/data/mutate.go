@@ -100,11 +100,12 @@ func (m *mutation) apply(ctx context.Context, generation uint64) error {
 	if err != nil {
 		return err
 	}
-	leave, noTurn := takeTurn(ctx, turnFile(m.g.Board, m.key), func() {
+	// The mutate commands on one machine take turns on a key, so that they do not conflict with each other.
+	leave, turnErr := takeTurn(ctx, turnFile(m.g.Board, m.key), func() {
 		m.console.Warn("waiting for other mutate commands on this machine to finish with %s", m.key)
 	})
-	if noTurn != nil && ctx.Err() == nil {
-		m.console.Warn("note: going ahead without taking turns on %s, so conflicts are more likely: %v", m.key, noTurn)
+	if turnErr != nil && ctx.Err() == nil {
+		m.console.Warn("note: going ahead without taking turns on %s, so conflicts are more likely: %v", m.key, turnErr)
 	}
 	r, err := m.retry(ctx, b, ifMissing, generation)
 	leave() // before printing, which a slow reader may hold up
@@ -116,7 +117,8 @@ func (m *mutation) apply(ctx context.Context, generation uint64) error {
 	case m.text:
 		return m.printText(r.Value)
 	}
-	return m.console.Raw(r.Value, true)
+	const withLineBreak = true
+	return m.console.Raw(r.Value, withLineBreak)
 }
 
 func (m *mutation) retry(ctx context.Context, b *client.Board, ifMissing []byte, generation uint64) (*boardpb.Result, error) {
@@ -148,7 +150,8 @@ func (m *mutation) try(ctx context.Context, b *client.Board, ifMissing []byte, g
 	value := old.GetValue()
 	set := &boardpb.Set{Key: m.key, IfVersion: old.GetVersion(), Generation: generation, Attachments: old.GetAttachments()}
 	if missing, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrNotFound) {
-		value, set.IfVersion = ifMissing, missing.Result.GetVersion()
+		value = ifMissing
+		set.IfVersion = missing.Result.GetVersion()
 	} else if err != nil {
 		return nil, cli.Refused(err)
 	}

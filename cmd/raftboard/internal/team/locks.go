@@ -85,12 +85,14 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 	if err != nil {
 		return err
 	}
-	q, empty := &wirepb.LocksQuery{Holder: f.holder}, "nothing is locked"
+	q := &wirepb.LocksQuery{Holder: f.holder}
+	empty := "nothing is locked" // what is printed if no lock is found
 	if len(paths) > 0 || f.holder != "" {
 		empty = "no such locks"
 	}
 	if f.check {
-		q.ExceptLoop, empty = a.g.Loop, ""
+		empty = ""
+		q.ExceptLoop = a.g.Loop
 		if a.g.Loop == "" {
 			if q.ExceptHolder, err = a.remote.Me(ctx); err != nil {
 				return err
@@ -99,8 +101,9 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 	}
 	// A file whose name is too long or not UTF-8 cannot be locked, but its directory can. So the name is made valid for the query.
 	for i, path := range paths {
-		paths[i] = strings.ToValidUTF8(path, "\uFFFD")
-		paths[i] = strings.ToValidUTF8(paths[i][:min(len(paths[i]), workpath.LongestPath)], "")
+		valid := strings.ToValidUTF8(path, "\uFFFD")
+		short := valid[:min(len(valid), workpath.LongestPath)]
+		paths[i] = strings.ToValidUTF8(short, "") // the cut may have split a character
 	}
 	answer, rev, err := readLocks(ctx, b, paths, q, a.remote.Reading(), int(min(f.limit, everyLock)))
 	if err != nil {
@@ -129,10 +132,11 @@ func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wir
 	}
 	all = &wirepb.LocksAnswer{}
 	seen := map[[2]string]bool{} // a directory's lock may be in the answers for several parts
-	unseen := func(list, found []*boardpb.PathLock) []*boardpb.PathLock {
+	appendUnseen := func(list, found []*boardpb.PathLock) []*boardpb.PathLock {
 		for _, l := range found {
 			if id := [2]string{l.GetPath(), l.GetLoop()}; !seen[id] {
-				list, seen[id] = append(list, l), true
+				seen[id] = true
+				list = append(list, l)
 			}
 		}
 		return list
@@ -145,8 +149,10 @@ func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wir
 			if err != nil {
 				return nil, 0, err
 			}
-			all.Locks, all.Waiting = unseen(all.Locks, page.GetLocks()), unseen(all.Waiting, page.GetWaiting())
-			rev, found = max(rev, read.Rev), found+len(page.GetLocks())
+			all.Locks = appendUnseen(all.Locks, page.GetLocks())
+			all.Waiting = appendUnseen(all.Waiting, page.GetWaiting())
+			rev = max(rev, read.Rev)
+			found += len(page.GetLocks())
 			q.After = page.GetNext()
 			if q.After == "" {
 				break
@@ -157,12 +163,13 @@ func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wir
 		slices.SortFunc(all.Locks, func(x, y *boardpb.PathLock) int { return cmp.Compare(boardpb.LockKey(x.Path), boardpb.LockKey(y.Path)) })
 	}
 	if len(all.Locks) > limit {
-		all.Locks, all.Next = all.Locks[:limit], boardpb.LockKey(all.Locks[limit-1].Path)
+		all.Next = boardpb.LockKey(all.Locks[limit-1].Path)
+		all.Locks = all.Locks[:limit]
 	}
 	return all, rev, nil
 }
 
-// printLocks prints no table at all if there are no locks and empty is "".
+// printLocks prints the locks and who waits. If there are none, it prints the text empty, or no table at all if that is "".
 func (a *app) printLocks(answer *wirepb.LocksAnswer, rev uint64, empty string) error {
 	table := &render.Table{Empty: empty, Columns: render.Cols("PATH", "HOLDER", "STATE", "ITEM", "LEFT", "+SINCE", "+GEN", "+LOOP")}
 	view := render.View{Object: render.From(jsonform.Locks(rev, answer)), Lines: []render.Object{}}

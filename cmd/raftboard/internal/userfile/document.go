@@ -43,8 +43,8 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	if err = cmp.Or(err, CheckText(Label(name), string(data))); err != nil {
 		return err
 	}
-	// The text stops being JSON at a slash, which probably begins a comment. That is refused here, because YAML would take the comment
-	// for a name.
+	// If the text stops being JSON at a slash, it is probably JSON with a comment. That is refused here, because YAML would take the
+	// comment for a name.
 	if _, at, _ := board.CheckJSON(data); bytes.HasPrefix(data[at:], []byte("/")) {
 		if err := Explain(name, data); err != nil {
 			return err
@@ -55,17 +55,17 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	}
 	text := AsYAML(data)
 	count, err := countDocuments(text)
-	switch {
-	case err != nil:
-	case count == 0:
-		return emptyDocument(name)
-	default:
+	if err == nil {
+		if count == 0 {
+			return emptyDocument(name)
+		}
 		dec := yaml.NewDecoder(bytes.NewReader(text))
 		dec.KnownFields(true)
 		if err = dec.Decode(into); err == nil {
 			return nil
 		}
 	}
+	// Keep the first line of the parser's error, without its prefix and the names of Go types.
 	why := regexp.MustCompile(`^yaml: (unmarshal errors:\s*)?| in type \S+`).ReplaceAllString(err.Error(), "")
 	why, _, _ = strings.Cut(why, "\n")
 	why = regexp.MustCompile(`cannot unmarshal !!\w+ (.+) into bool$`).ReplaceAllString(why, "$1 must be true or false, without quotes")
@@ -108,13 +108,14 @@ func countDocuments(text []byte) (count int, err error) {
 }
 
 // AsYAML respells valid JSON so that the YAML parser reads exactly what a JSON parser would, on the same
-// lines. That parser knows no surrogate pairs, and it is stricter about tabs, control characters and
+// lines. The YAML parser knows no surrogate pairs, and it is stricter about tabs, control characters and
 // line breaks before a colon. Other input is returned as it is.
 func AsYAML(data []byte) []byte {
 	if !json.Valid(data) {
 		return data
 	}
 	data = bytes.ReplaceAll(data, []byte("\t"), []byte(" ")) // JSON has no literal tab in a string
+	// A token is a string, with the colon that follows it if it is a member's name.
 	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"(?:\s*:)?`).ReplaceAllFunc(data, func(token []byte) []byte {
 		end := bytes.LastIndexByte(token, '"') + 1
 		var text string
