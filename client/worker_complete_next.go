@@ -31,7 +31,7 @@ type NextOptions struct {
 // Below feature level 2 it sends two commands. One key of WithIdempotencyKey cannot cover both, so it then returns ErrNotActive.
 func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
 	l.noteResult(done)
-	work := ctx
+	work := ctx // the next item's work must not get the timeout of this call
 	if opts.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
@@ -55,16 +55,22 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 // completeWith completes the item and claims the next one in the same command. work is the parent of the next lease's context. If
 // the cluster cannot do both at once, completeWith only completes, and the Result has no Results.
 func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
-	b, ownKey := l.loop.b, stringFrom(ctx, identityKey) != ""
+	b := l.loop.b
+	ownKey := stringFrom(ctx, identityKey) != "" // the caller has given an idempotency key, which can cover only one command
 	if ownKey || !b.features.lacks(featureCompleteAndClaim) {
 		next, res, err = l.completeAndClaim(ctx, work, done, claim)
-		// Fall back to a plain completion if the cluster lacks the feature, or if the board is at its limit of idempotency keys,
-		// where an attached loop may still complete. A caller with its own idempotency key gets no fallback.
-		if ownKey || !featureCompleteAndClaim.missingIn(err) && !errors.Is(err, ErrLimitKeys) {
+		if ownKey {
 			return next, res, err
 		}
-		// Remember the refusal, unless the cluster may only have refused the claim's attempt limit or time limit.
-		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) {
+		// Two refusals lead to a plain completion. The cluster may lack the feature. Or the board is at its limit of idempotency
+		// keys, where an attached loop may still complete.
+		fallsBack := featureCompleteAndClaim.missingIn(err) || errors.Is(err, ErrLimitKeys)
+		if !fallsBack {
+			return next, res, err
+		}
+		// Remember the refusal. The exception is a claim with limits, because the cluster may lack only the support for those.
+		hasLimits := claim.MaxAttempts != 0 || claim.TimeLimitMs != 0
+		if !hasLimits || errors.Is(err, ErrLimitKeys) {
 			b.features.noteMissing(featureCompleteAndClaim)
 		}
 	}
@@ -73,12 +79,13 @@ func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardp
 }
 
 func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
-	m := &struct { // one allocation for the three
+	m := &struct { // the command and its two parts share one allocation
 		cmd boardpb.Command
 		arm boardpb.Command_Complete
 		op  boardpb.Complete
 	}{op: boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Cites: done.Cites, Next: claim}}
-	m.cmd.Op, m.arm.Complete = &m.arm, &m.op
+	m.arm.Complete = &m.op
+	m.cmd.Op = &m.arm
 	ans, err := l.submitLast(ctx, work, &m.cmd)
 	if err != nil {
 		return nil, nil, err

@@ -65,18 +65,21 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	if log == nil {
 		return l.submit(ctx, work, cmd)
 	}
-	// The log must hear through answered whether the board accepted the command, and whether the report went with it.
-	report, answered := log.Ride(cmd.GetComplete() != nil)
+	// Ride returns the report that can go along with the command. The log must then be told, through answered, what became of both.
+	completes := cmd.GetComplete() != nil
+	report, answered := log.Ride(completes)
 	var whole *boardpb.Report
 	if report != nil {
 		whole = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
 	}
 	if err := l.loop.b.attachReport(ctx, cmd, whole); err != nil {
-		answered(false, false)
+		answered(false, false) // neither the command nor the report was sent
 		return answer{}, err
 	}
 	ans, err := l.submit(ctx, work, cmd)
-	answered(ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK, cmd.WithReport == whole)
+	accepted := ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK
+	reportWentAlong := cmd.WithReport == whole
+	answered(accepted, reportWentAlong)
 	return ans, err
 }
 
@@ -123,6 +126,7 @@ func (t *ticket) leastBytes() int {
 // and sets the ticket's report to nil to show that the rest was not sent.
 func reportOf(tickets []*ticket) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
+	// room is what the steps and their counts leave for whole reports. It is computed only if some ticket has a report.
 	room := sync.OnceValue(func() int {
 		left := maxBatchBytes
 		for _, t := range tickets {
@@ -136,9 +140,11 @@ func reportOf(tickets []*ticket) *boardpb.Report {
 			continue
 		}
 		if size := proto.Size(t.report); used+size <= room() {
-			attempts, used = append(attempts, t.report.Attempts...), used+size
+			attempts = append(attempts, t.report.Attempts...)
+			used += size
 		} else {
-			attempts, t.report = append(attempts, counts.Only(t.report).GetAttempts()...), nil
+			attempts = append(attempts, counts.Only(t.report).GetAttempts()...)
+			t.report = nil
 		}
 	}
 	if attempts == nil {

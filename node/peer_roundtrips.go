@@ -33,7 +33,7 @@ func moreInFlight(roundTrip time.Duration) int {
 
 // roundTrips holds what the pings have found.
 type roundTrips struct {
-	majority, farthest atomic.Int64
+	majority, farthest atomic.Int64 // durations; see toMajority and farthestVoter
 
 	mu    sync.Mutex
 	links map[raft.ServerID]*pingedLink
@@ -50,6 +50,23 @@ type pingedLink struct {
 
 func (l *pingedLink) unreachable() bool {
 	return l.failures > 1 || l.inFlight && time.Since(l.began) > pingOverdue
+}
+
+// noteAnswer records the round trip of a ping, and keeps only the newest pingsKept of them.
+func (l *pingedLink) noteAnswer(took time.Duration) {
+	l.failures = 0
+	l.answered = time.Now()
+	surplus := max(len(l.recent)+1-pingsKept, 0)
+	l.recent = append(l.recent[surplus:], took)
+}
+
+// noteFailure records that the ping in flight has failed. If that ping was overdue, the link already counts as unreachable, and
+// must stay so when inFlight is cleared. Two failures ensure that.
+func (l *pingedLink) noteFailure() {
+	l.failures++
+	if l.unreachable() {
+		l.failures = 2
+	}
 }
 
 // isFailingOrLate is a weaker sign than unreachable. A ping is not late while the member answers other requests.
@@ -127,8 +144,10 @@ func (t *roundTrips) all() map[string]time.Duration {
 
 // sumUpLocked computes the round trips to the nearest majority and to the farthest voter.
 func (t *roundTrips) sumUpLocked() {
-	voters, farthest := 1, time.Duration(0)
-	answering := []time.Duration{0} // this node
+	// This node counts as one voter, with a round trip of zero.
+	voters := 1
+	answering := []time.Duration{0}
+	farthest := time.Duration(0)
 	for _, l := range t.links {
 		if l.to.Suffrage != raft.Voter {
 			continue
@@ -144,6 +163,7 @@ func (t *roundTrips) sumUpLocked() {
 		}
 	}
 	slices.Sort(answering)
+	// The voter at index voters/2 completes a majority. If fewer answer, the slowest of them stands in.
 	t.majority.Store(int64(answering[min(voters/2, len(answering)-1)]))
 	t.farthest.Store(int64(farthest))
 }
@@ -155,7 +175,9 @@ func (n *Node) pingLoop() {
 		// A node of release 0.3.0 takes any ping for a sign of life from its leader. So a follower sends no pings while the leader
 		// is quiet, or the other followers would not notice that silence.
 		leader, _ := n.Leader()
-		if leader == "" || leader == n.cfg.ID || n.transport.hearing.quiet() < n.nearPatience()/4 {
+		isFollower := leader != "" && leader != n.cfg.ID
+		leaderIsQuiet := isFollower && n.transport.hearing.quiet() >= n.nearPatience()/4
+		if !leaderIsQuiet {
 			n.transport.pingMembers(n.servers())
 		}
 		select {
@@ -196,8 +218,10 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 	if l.inFlight {
 		return
 	}
-	l.inFlight, l.began = true, time.Now()
-	to, first := l.to, len(l.recent) == 0
+	l.inFlight = true
+	l.began = time.Now()
+	to := l.to
+	first := len(l.recent) == 0
 	g.running.Go(func() {
 		took, err := g.ping(to)
 		// The first ping included the handshakes, so it is measured again.
@@ -207,9 +231,9 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 		g.trips.mu.Lock()
 		defer g.trips.mu.Unlock()
 		if err == nil {
-			l.failures, l.answered, l.recent = 0, time.Now(), append(l.recent[max(len(l.recent)+1-pingsKept, 0):], took)
-		} else if l.failures++; l.unreachable() {
-			l.failures = 2 // an overdue ping has already shown the link as down, and it must stay so
+			l.noteAnswer(took)
+		} else {
+			l.noteFailure()
 		}
 		l.inFlight = false
 		g.trips.sumUpLocked()

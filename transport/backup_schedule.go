@@ -71,7 +71,8 @@ func (s *Server) takeBackups(n *node.Node) {
 	if s.monitor.Backups == nil {
 		return
 	}
-	identity, ended := s.dir.Identity(), make(chan struct{})
+	identity := s.dir.Identity()
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		s.monitor.Backups.Run(s.ctx, backupSource{n, s.service}, identity.NodeName, identity.ClusterID)
@@ -91,7 +92,8 @@ type backupSource struct {
 }
 
 func (b backupSource) CatchUp(ctx context.Context) error {
-	if _, refused := b.service.BackupView(ctx, b.Node, false); refused != nil {
+	const stale = false // wait until the node has every acknowledged write
+	if _, refused := b.service.BackupView(ctx, b.Node, stale); refused != nil {
 		if monitor.CatchingUp(b.Node) {
 			return backups.ErrBehind
 		}

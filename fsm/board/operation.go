@@ -66,9 +66,10 @@ const (
 // descriptor is an operation whose message type is hidden, so that all fit in one list.
 type descriptor struct {
 	operation[any]
-	message             reflect.Type
-	arm                 protoreflect.FieldDescriptor
-	cluster, namesBoard bool
+	message    reflect.Type
+	arm        protoreflect.FieldDescriptor
+	cluster    bool // the operation has a manage function, so it belongs to the cluster
+	namesBoard bool // the operation has a board function
 }
 
 // newOp turns an operation into an entry of the list.
@@ -84,6 +85,7 @@ func newOp[O proto.Message](op operation[O]) *descriptor {
 		key: untyped(op.key), keys: untyped(op.keys), storedKey: untyped2(op.storedKey), loops: untyped(op.loops),
 		reach: untyped(op.reach), board: untyped(op.board), audit: untyped2(op.audit), apply: untyped2(op.apply),
 		manage: untyped3(op.manage), jobName: untyped(op.jobName), build: untyped3(op.build)}}
+	// Find the field of Command whose type is O.
 	var message O
 	arms := new(boardpb.Command).ProtoReflect().Descriptor().Fields()
 	for i := range arms.Len() {
@@ -94,6 +96,8 @@ func newOp[O proto.Message](op operation[O]) *descriptor {
 	return d
 }
 
+// untyped makes f take its message as any, and turns a nil f into a function that returns the zero value. untyped2 and untyped3 are for
+// functions with more arguments, but untyped3 does not allow for a nil f.
 func untyped[O, R any](f func(O) R) func(any) R {
 	if f == nil {
 		return func(any) (none R) { return none }

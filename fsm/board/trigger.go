@@ -22,7 +22,7 @@ var (
 		reach: func(o *boardpb.TriggerAdd) Reach {
 			switch {
 			case o.SwitchesSchedule():
-				return noKeys(o) // it only pauses or resumes a schedule, whose keys only the stored trigger has
+				return noKeys(o) // the command pauses or resumes a schedule, so the keys to cover are in the stored trigger
 			case isSchedule(o):
 				return triggerReach(scheduleEvent, "", ItemPrefix(o.GetPost()))
 			}
@@ -50,7 +50,10 @@ const (
 // key (claims/verify-) or as a pattern (claims/verify/*). Trailing stars are cut off. A text that ends in neither a star nor a
 // separator is a folder, and gets a slash.
 func ItemPrefix(post string) string {
-	if stem := strings.TrimRight(post, "*"); stem != post || strings.TrimRight(post, "/-_.") != post {
+	stem := strings.TrimRight(post, "*")
+	endsInStar := stem != post
+	endsInSeparator := strings.TrimRight(post, "/-_.") != post
+	if endsInStar || endsInSeparator {
 		return stem
 	}
 	return post + "/"
@@ -112,7 +115,8 @@ func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 		// Questions are messages, so the board needs a transcript. The pattern must match the names of agents, and not look
 		// like a key.
 		r = Has(x.Settings(), transcriptSurface)
-		if strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
+		looksLikeKey := strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil
+		if looksLikeKey {
 			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
 		}
 	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, stalledEvent:
@@ -123,7 +127,7 @@ func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 		}
 	}
 	switch space := SpaceOfItems(x.Schema(), t); {
-	case r != nil:
+	case r != nil: // the refusal of the pattern comes first
 	case space == nil:
 		r = &boardpb.Result{Code: boardpb.Code_CODE_WRONG_MODE, Field: fieldTriggerPost, Key: t.Post + "*"}
 	case space.Writer != "":

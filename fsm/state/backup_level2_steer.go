@@ -36,12 +36,15 @@ func newLevel2Items(b *Board) *level2Items {
 // eachNeed visits the prerequisites of an item that the two levels may count differently. atLevel3 and atLevel2 say
 // whether each level counts the item among the dependents of that prerequisite.
 func (c *level2Items) eachNeed(l *boardpb.Lease, each func(need *boardpb.Lease, atLevel3, atLevel2 bool)) {
-	if isDone(l) || !l.Cancelled && l.NeedsPos == 0 {
+	mayDiffer := l.Cancelled || l.NeedsPos != 0 // NeedsPos is set once the item's needs have been edited
+	if isDone(l) || !mayDiffer {
 		return
 	}
 	for _, key := range l.Needs {
 		if need := c.board.Lease(key); IsPrerequisite(need, l) {
-			each(need, !l.Cancelled, need.PostedPos < l.PostedPos)
+			atLevel3 := !l.Cancelled
+			atLevel2 := need.PostedPos < l.PostedPos // level 2 knows only prerequisites that were posted before the item
+			each(need, atLevel3, atLevel2)
 		}
 	}
 }
@@ -58,7 +61,7 @@ func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord
 		return r
 	}
 	next := CloneLease(l)
-	var lost []string
+	var lost []string // the restrictions on the item that level 2 cannot express
 	if l.Assignee != "" {
 		lost = append(lost, "it was assigned to "+l.Assignee)
 	}
@@ -81,8 +84,11 @@ func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord
 	}
 	if len(lost) > 0 && l.Pending() {
 		reason := "parked by a backup for an older release: " + strings.Join(lost, "; ")
-		next.State, next.Reason = boardpb.LeaseState_LEASE_STATE_PARKED, reason[:min(len(reason), MaxText)]
-		next.Owner, next.Loop, next.QueuePos, next.FreeTMs = "", "", 0, 0
+		next.State = boardpb.LeaseState_LEASE_STATE_PARKED
+		next.Reason = reason[:min(len(reason), MaxText)]
+		// A parked item has no holder, no place in the queue, and no time at which it becomes free.
+		next.Owner, next.Loop = "", ""
+		next.QueuePos, next.FreeTMs = 0, 0
 	}
 	return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Lease{Lease: next}}
 }

@@ -40,7 +40,8 @@ func (s *State) Job() *boardpb.Job {
 // PutJob starts the job, or records its progress.
 func (s *State) PutJob(j *boardpb.Job) {
 	x := s.BeginTxn(ClusterBoard, nil)
-	jobTable.put(x, jobKey, j, false)
+	const drop = false
+	jobTable.put(x, jobKey, j, drop)
 	x.Commit()
 	s.pauseInput(true)
 }
@@ -55,7 +56,8 @@ func (s *State) EndJob(r *boardpb.Result) {
 	s.AbandonPreparation()
 	s.forkSource = nil
 	x := s.BeginTxn(ClusterBoard, nil)
-	jobTable.put(x, jobKey, nil, true)
+	const drop = true
+	jobTable.put(x, jobKey, nil, drop)
 	x.Commit()
 	s.served = append(s.served, Served{ClusterBoard, WaitID(Principal(c.Actor), "", 0, c.IdempotencyKey), r})
 	if o := c.GetBoardSet(); o != nil && s.boards[o.Name].active.Len()+s.holdingsOf(s.boards[o.Name]).Len() > 0 {
@@ -73,7 +75,7 @@ func (s *State) pauseInput(paused bool) {
 	case *boardpb.Command_BoardRestore:
 		s.deadlines.pause(ClusterBoard, paused)
 	case *boardpb.Command_BoardSet:
-		// Sort the deadlines of recent grants in first, because a copy of the board will replace this one.
+		// Recent grants are not yet in the sorted orders of leases. Enter them now, because a copy of the board will replace this one.
 		s.sortGrants()
 		s.deadlines.pause(o.BoardSet.Name, paused)
 		s.delays.pause(o.BoardSet.Name, paused)
@@ -137,11 +139,15 @@ func (s *State) AbandonPreparation() {
 // newScratch makes the State in which the job is prepared. That State holds the job's input and nothing that can change, so it
 // is the same whenever a node makes it.
 func (s *State) newScratch() *State {
-	j, scratch := s.Job(), newState(s.garbage, s.meter, s.values)
-	scratch.isScratch, scratch.cluster, scratch.forkSource = true, j.Cluster, s.forkSource
+	j := s.Job()
+	scratch := newState(s.garbage, s.meter, s.values)
+	scratch.isScratch = true
+	scratch.cluster = j.Cluster
+	scratch.forkSource = s.forkSource
 	scratch.followDiskBudget()
 	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
-	to.head.generationFloor, to.tables[partTable.position] = from.head.generationFloor, partTable.on(from)
+	to.head.generationFloor = from.head.generationFloor
+	to.tables[partTable.position] = partTable.on(from) // the uploaded parts, which are the input of a restore
 	if o := j.Command.GetBoardSet(); o != nil {
 		// Publish before copying, so that the copy knows which of its trees are shared with Views.
 		s.boards[o.Name].publish(s.applied)
@@ -160,7 +166,7 @@ func (s *State) Adopt(name string) {
 			s.DropBoard(name)
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
-		s.share = s.plus(b.share)
+		s.share = s.plus(b.share) // add the board's share of the budgets to the total of all boards
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])

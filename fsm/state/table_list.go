@@ -4,6 +4,12 @@ import boardpb "raftboard/fsm/pb"
 
 // constant: the one list of tables, which commit, discard, publish, export, load and fork walk.
 // Its order is that of the records in a snapshot, so a new table goes at the end.
+//
+// The arguments of plain are the table, its field (or "arm") in SnapshotRecord, the function that gives a record's key, the function
+// that hashes a record, and a descriptor. The descriptor has the functions that replace the usual ones; the key or the hash is nil
+// where these replacements make it needless. Without a fork function, a fork of a board starts with the table empty.
+// withValues is like plain, but in place of the key it takes a function that makes the whole message, with its large value.
+// custom is for a table whose values are not single snapshot records.
 var tables, tableByArm = listTables(
 	entryTable.custom(descriptor{commit: (*Txn).commitKeys, export: exportKeys, fork: (*forking).keys}),       // the Loader gathers a key's versions itself
 	leaseTable.custom(descriptor{commit: (*Txn).commitLeases, export: exportLeases, fork: (*forking).leases}), // and a lease's states too

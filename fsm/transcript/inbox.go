@@ -22,15 +22,15 @@ const (
 type InboxQuery struct {
 	Name      string
 	After     *uint64   // nil: the name's read position, or the start of the answers or questions
-	ReadAhead *[]uint64 // with After: messages to leave out of an inbox; a pointer keeps the type comparable
+	ReadAhead *[]uint64 // messages beyond After to leave out of an inbox; a pointer keeps the type comparable
 	Limit     uint32
 	AnswersTo uint64
 	Questions bool
-	Loop      string // leave out what this loop sent
+	Loop      string // leave out what this loop (a client's session) has sent
 
 	Job       *boardpb.AttemptRef // the attempt that the reader was started for
-	HeldBy    string              // a loop: add the messages of the items that it holds
-	AfterHeld *uint64             // without Job: takes the place of After for the messages of the held items
+	HeldBy    string              // also choose the messages to the items that this loop holds
+	AfterHeld *uint64             // if Job is nil, the messages to those held items begin after this, and not after After
 }
 
 // Check refuses a query that asks for what the board cannot have.
@@ -55,8 +55,11 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 	if q.After != nil {
 		after = *q.After
 	}
-	// others calls each, but skips the messages that q.Loop has sent.
-	others := func(p *boardpb.Posted) bool { return q.Loop != "" && p.Message.Loop == q.Loop || each(p) }
+	// others calls each, but skips the messages that q.Loop has sent. Like each, it returns true to go on.
+	others := func(p *boardpb.Posted) bool {
+		isOwn := q.Loop != "" && p.Message.Loop == q.Loop
+		return isOwn || each(p)
+	}
 	switch {
 	case q.Questions:
 		b.Questions(after, others)
@@ -84,7 +87,8 @@ func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
 	}
 	q.Each(b, func(p *boardpb.Posted) bool {
 		if len(rows) < limit && bytes < inboxBytes {
-			rows, bytes = append(rows, rowOf(b, p)), bytes+int(state.MessageBytes(p))
+			rows = append(rows, rowOf(b, p))
+			bytes += int(state.MessageBytes(p))
 		} else {
 			more++
 		}

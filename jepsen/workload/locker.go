@@ -39,7 +39,7 @@ type turn struct {
 // locker is a worker that locks paths, from its start until it crashes or the run ends. It works in turns: it locks
 // some paths, holds them for a moment, and gives them up or loses them in one of the ways that lockEnd lists.
 type locker struct {
-	*tree
+	*tree    // what the workers of one run share, such as the contexts load and hard
 	name, as string
 	c        *client.Client
 	dice     *rand.Rand
@@ -55,21 +55,23 @@ type locker struct {
 }
 
 func (w *locker) run() {
-	for due := w.nextFaultAt(); !w.crashed && w.dawdle(); {
+	faultDue := w.nextFaultAt()
+	for !w.crashed && w.dawdle() {
 		t := turn{paths: w.drawPaths(), forItem: w.dice.IntN(3) == 0}
 		if w.dice.IntN(3) == 0 {
 			t.more = w.drawPaths()
 		}
 		ends := []lockEnd{endUnlock, endUnlock, endUnlock, endUnlock, endUnlock, endUnlock, endForce, endCloseLoop}
 		switch {
-		case time.Now().After(due):
+		case time.Now().After(faultDue):
 			ends = []lockEnd{endSilent, endCrash, endPause}
 		case t.forItem:
 			ends = []lockEnd{endUnlock, endComplete, endComplete, endFail, endCancel}
 		}
 		t.end = ends[w.dice.IntN(len(ends))]
-		if w.take(t) && t.end >= endSilent {
-			due = w.nextFaultAt()
+		endsInFault := t.end >= endSilent
+		if w.take(t) && endsInFault {
+			faultDue = w.nextFaultAt()
 		}
 	}
 }
@@ -202,9 +204,11 @@ func (w *locker) lock(work context.Context, paths []string) bool {
 		return false
 	}
 	w.locks = append(w.locks, lock)
+	// Each locked path is a lease of the loop. Record that the worker now believes that it holds them.
+	const manual = false // the client renews the leases
 	for _, lease := range w.loop.Leases() {
 		if path, is := boardpb.LockPath(lease.Key()); is && slices.Contains(lock.Paths(), path) {
-			w.beliefs = append(w.beliefs, believe(w.env, w.name, lockedPath{grpcLease{lease}, lock, w.item}, false))
+			w.beliefs = append(w.beliefs, believe(w.env, w.name, lockedPath{grpcLease{lease}, lock, w.item}, manual))
 		}
 	}
 	return true
@@ -249,11 +253,13 @@ func (w *locker) finish(end lockEnd, paths []string) bool {
 		return w.finish(endUnlock, nil) && forced
 	case endCancel:
 		cancelled := w.call(history.Op{Kind: history.Cancel, Key: w.item.Key()}, func(ctx context.Context) (*boardpb.Result, error) {
-			return w.operator.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{w.item.Key()}}, false))
+			const withDependents = false
+			return w.operator.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{w.item.Key()}}, withDependents))
 		})
 		w.dawdle()
 		return cancelled
 	}
+	// In the remaining cases, and after a pause, the worker gives up its paths itself.
 	w.disbelieve(history.BeliefGiven)
 	switch end {
 	case endCloseLoop:

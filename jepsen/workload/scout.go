@@ -14,11 +14,12 @@ import (
 // scout is a client of the workload "triggers". It writes findings, for which the triggers post items.
 // It uses no value twice and overwrites none, so the final board shows each write that happened.
 type scout struct {
-	env            Env
-	name           string
-	b              *client.Board
-	dice           *rand.Rand
-	writes, firsts int // they number its values and its contested keys
+	env    Env
+	name   string
+	b      *client.Board
+	dice   *rand.Rand
+	writes int // numbers the values that it writes
+	firsts int // numbers the contested keys
 }
 
 func (s *scout) writeBacklog(ctx context.Context, n int) {
@@ -31,6 +32,7 @@ func (s *scout) writeBacklog(ctx context.Context, n int) {
 	}
 }
 
+// run writes at random intervals of at most pace, until load ends. hard ends later, and cuts off a write that is still under way.
 func (s *scout) run(load, hard context.Context, pace time.Duration) {
 	for rest(load, time.Duration(1+s.dice.Int64N(int64(pace)))) {
 		ctx, cancel := context.WithTimeout(hard, min(patience(s.dice), shortly(s.dice)))

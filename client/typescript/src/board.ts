@@ -68,6 +68,7 @@ export class Board {
   readonly #callsInDoubt = new Map<string | undefined, string>();
   /** `raftboard work` has started this process as a job. */
   readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
+  /** The agent name that the client has made up for calls of tools outside a job, if the user has named no agent. */
   #ownAgent: string | undefined;
 
   static {
@@ -129,6 +130,7 @@ export class Board {
     const { pin, about, limitTokens, mine, signal } = options;
     const inherited = this.#isInherited() ? { key: setting("KEY") ?? setting("BATCH_ITEM"), generation: setting("GENERATION") } : {};
     const { key: item, generation } = this.#attempt()?.lease.grant ?? inherited;
+    // A job names its item and generation, so that the board can tell its writes from those of other jobs with the same name.
     const whose = item && !mine ? { item, generation } : { mine };
     const query = { pattern, pin, about: about?.toWellFormed(), limit_tokens: limitTokens, ...whose };
     const { text } = await this.#send<api.Answer>("GET", "view", { query, signal, waitMs: about ? this.#session.timeoutMs : 0 });
@@ -232,8 +234,9 @@ export class Board {
   }
 
   /**
-   * `inTurn` lets the callers of this process change a key one at a time, but lets all go ahead if that takes too long.
-   * A retry keeps the turn of its first try. If that try had no turn, the retry waits for one, or those who have turns would always win.
+   * Makes one try of `mutate`, and calls itself for the next. `inTurn` lets the callers of this process change a key one at a time,
+   * but lets all go ahead without a turn if that takes too long. A retry runs inside the turn of its first try. If that try had no
+   * turn, the retry waits for one, because it would otherwise keep losing to the callers that have turns.
    */
   #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
@@ -532,13 +535,15 @@ export class Board {
     if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
     const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
-    const [path, call] = [`tools/${name}`, { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true }];
+    const path = `tools/${name}`;
+    const call = { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true };
     const ofJob = !this.#namedAgent && attempt?.lease.session === this.#session;
     return (await (ofJob ? attempt.callTool(path, call) : this.#session.send("POST", path, call))).text;
   }
 
   /** Frees the locks, claims and idempotency keys of this client, which otherwise expire. A process can exit without it. */
   async close(): Promise<void> {
+    // The tools have run in a loop (a session on the board) of their own. Opening it again by its nonce gives the id to delete.
     const own = this.#ownAgent && (await this.#session.send("POST", "loops", { body: { nonce: this.#ownAgent } }));
     if (own) await this.#session.send("DELETE", `loops/${own.loop}`);
     this.#ownAgent = undefined;
@@ -554,7 +559,10 @@ export class Board {
 
   /** Whether this client uses that board. The incarnation, a board's identity, tells apart boards of the same name on two clusters. */
   #isOn(board: string, incarnation?: string): boolean {
-    return board === this.#session.board && (!incarnation || incarnation === (this.#session.incarnation ?? incarnation));
+    if (board !== this.#session.board) return false;
+    if (!incarnation) return true;
+    const own = this.#session.incarnation ?? incarnation; // Until the client knows its own incarnation, it assumes a match.
+    return own === incarnation;
   }
 
   /** Whether the variables that `raftboard work` sets are about this board. */

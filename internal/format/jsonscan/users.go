@@ -27,12 +27,14 @@ func DescribeError(err error) string {
 	}
 	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false",
 		reflect.Struct: "an object", reflect.Float64: "a number"}
-	return fmt.Sprintf("%s has a JSON %s in place of %s", cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "it"),
-		wrong.Value, cmp.Or(kinds[wrong.Type.Kind()], "a whole number within its range"))
+	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // the last part of a path such as a.b.c
+	wanted := cmp.Or(kinds[wrong.Type.Kind()], "a whole number within its range")
+	return fmt.Sprintf("%s has a JSON %s in place of %s", cmp.Or(field, "it"), wrong.Value, wanted)
 }
 
 // HasLoneSurrogate finds an escape in valid JSON that encoding/json would turn into U+FFFD.
 func HasLoneSurrogate(raw []byte) bool {
+	// unitAt returns the UTF-16 code unit of the escape \uXXXX at raw[i], or 0 if no such escape is there.
 	unitAt := func(i int) rune {
 		if !bytes.HasPrefix(raw[i:], []byte(`\u`)) {
 			return 0
@@ -45,12 +47,12 @@ func HasLoneSurrogate(raw []byte) bool {
 			continue
 		}
 		if first := unitAt(i); utf16.IsSurrogate(first) {
-			i += 6
+			i += len(`\uXXXX`) // the other half of the pair must follow here
 			if utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
 				return true
 			}
 		}
-		i++
+		i++ // skip the character after the backslash, which may be another backslash
 	}
 	return false
 }

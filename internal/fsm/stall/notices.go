@@ -8,9 +8,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// From feature level 6 on, a stall that has had its notice gets another if it has a new cause or new work, and that has
-// lasted for the trigger's time. Each cause is reported only once, so causes that alternate post nothing more. Notices
-// about new work come at growing intervals, so a trickle of work does not flood the reader.
+// A stall is a time in which a queue has work but completes nothing. A trigger on stalls posts an item, the notice, once a stall has
+// lasted for the trigger's time, StalledForMs.
+//
+// From feature level 6 on, the same stall can get further notices: for a new cause, or for new work, once that has lasted for the
+// trigger's time too. Each cause is reported only once, so causes that alternate post nothing more. Notices about new work come at
+// growing intervals, so a trickle of work does not flood the reader.
 
 // longestGapMs is less than a day, so that each night's work gets its notice.
 const longestGapMs = 12 * 3_600_000
@@ -27,19 +30,18 @@ func NoticesOf(s *boardpb.Stall, nowMs int64) *boardpb.StallNotices {
 func Notify(t *boardpb.Trigger, nowMs int64, post func() bool) {
 	s, n := t.Stall, t.Stall.Notices
 	if slices.Contains(n.GetCauses(), s.Cause) {
-		n.KnownTMs = nowMs
+		n.KnownTMs = nowMs // the last time at which the stall had a cause that was already reported
 	}
 	hasLasted := func(sinceMs int64) bool { return nowMs-sinceMs >= t.StalledForMs }
 	next := &boardpb.StallNotices{Causes: []string{s.Cause}, PostedTMs: nowMs, KnownTMs: nowMs}
 	switch {
-	// The three cases that post are: the first notice, new work that has lasted and whose gap has passed, and a new cause that has
-	// lasted.
-	case n == nil:
-	case n.WorkTMs > 0 && hasLasted(n.WorkTMs) && nowMs-n.PostedTMs >= gapMs(t, n.Repeats):
+	case n == nil: // this is the first notice
+	case n.WorkTMs > 0 && hasLasted(n.WorkTMs) && nowMs-n.PostedTMs >= gapMs(t, n.Repeats): // new work has lasted, and the gap has passed
 		next.Repeats = n.Repeats + 1
-	case hasLasted(n.KnownTMs):
-		next.Causes, next.Repeats = append(next.Causes, n.Causes...), n.Repeats
-	default:
+	case hasLasted(n.KnownTMs): // a new cause has lasted
+		next.Causes = append(next.Causes, n.Causes...)
+		next.Repeats = n.Repeats
+	default: // the earlier notices still cover the stall
 		s.Notified = true
 		return
 	}
@@ -54,9 +56,11 @@ func gapMs(t *boardpb.Trigger, repeats uint32) int64 {
 	return min(t.StalledForMs<<(1+2*min(repeats, 8)), longestGapMs)
 }
 
-// WithNotices returns the clock after a commit that has completed nothing. The parameter before is the clock that the commit found, and
-// s is what Next has made of it. If Next has restarted the clock for a new run, s lacks the notices, and they are copied over. moreIsDue
-// says that the commit has made more work due.
+// WithNotices updates the notices of a stall after a commit that has completed nothing. The parameter before is the stall that the
+// commit found, and s is what Next has made of it. moreIsDue says that the commit has made more work due.
+//
+// It returns a copy of s that has the notices, with now as the time of new work, in two cases. Next may have started the stall again
+// for a new run, and so dropped the notices. Or this is the first new work since the last notice. Otherwise it returns s.
 func WithNotices(before, s *boardpb.Stall, moreIsDue bool, nowMs int64) *boardpb.Stall {
 	startedAgain := s.GetNotices() == nil && before.GetNotices() != nil
 	firstNewWork := moreIsDue && s.GetNotices().GetWorkTMs() == 0
@@ -73,9 +77,9 @@ func WithNotices(before, s *boardpb.Stall, moreIsDue bool, nowMs int64) *boardpb
 	return s
 }
 
-// ReportsRounds tells whether an item whose result a reviewer has just sent back once more deserves a notice. The item's
-// completions keep restarting the stall's clock, so the time since its first round decides instead. One notice stands for
-// all items that were going round by then.
+// ReportsRounds tells whether an item deserves a notice because a reviewer keeps sending its result back. Each time is a round, and
+// one has just happened. The item's completions keep restarting the stall's clock, so the time since its first round decides instead.
+// One notice stands for all items whose rounds began before it.
 func ReportsRounds(t *boardpb.Trigger, rounds *boardpb.Rounds, wallMs int64) bool {
 	if wallMs-rounds.SinceWallMs < t.StalledForMs {
 		return false

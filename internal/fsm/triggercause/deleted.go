@@ -17,5 +17,7 @@ func WasDeleted(k *state.Key, space *state.Space, version uint64) bool {
 		return space.Mode != boardpb.Mode_MODE_LEASED && space.Mode != boardpb.Mode_MODE_OWNED
 	}
 	// The version was deleted if it lies before the versions that were written since the key's last deletion.
-	return k.Find(version) < k.History().Len()-k.SinceDelete().Len()
+	index := k.Find(version)
+	firstSinceDelete := k.History().Len() - k.SinceDelete().Len()
+	return index < firstSinceDelete
 }

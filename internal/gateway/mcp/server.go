@@ -16,22 +16,24 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
-// describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten
-// seconds, and a dead cluster must not use those up. A bridge that has reached a node by then waits as long again,
-// because the nodes may be far away.
+// describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten seconds, and a dead
+// cluster must not use those up. A bridge, which is this server run on the agent's machine instead of in a node, gets twice the time
+// if it has reached a node, because the nodes may be far away.
 const describeWithin = 2 * time.Second
 
 // A session is the caller behind a request. The context carries it, so that all callers share one server.
 type session struct {
 	agent    toolset.Agent
-	endCalls context.Context
-	endWaits context.Context // nil: waits end with the other calls
-	keeper   *keeper         // nil at a node
+	endCalls context.Context // its end cancels the running calls
+	endWaits context.Context // its end cancels the calls that wait; if it is nil, endCalls does that too
+	keeper   *keeper         // renews the leases of a bridge's agent; nil at a node
 
 	credentialNote string      // see Bridge
 	reached        atomic.Bool // the bridge has had a connection to a node
 
-	guided   *guided // nil in a bridge, which has hadGuide instead
+	// A caller gets the guide to the board only once. A node notes that in guided, under the caller's guideID. A bridge has only
+	// one caller, so there guided is nil, and hadGuide notes it.
+	guided   *guided
 	guideID  guideID
 	hadGuide atomic.Bool
 }

@@ -23,9 +23,9 @@ import (
 // misses comes with the next answer.
 const newsCallTimeout = 3 * time.Second
 
-// timeoutPerCall returns a context that ends after newsCallTimeout. Calling next starts that time again, so each request
+// timeoutPerCall returns a context that ends after newsCallTimeout. Calling restart starts that time again, so each request
 // gets the full time. A limit on all requests together would cut off a cluster that is only far away.
-func timeoutPerCall(ctx context.Context) (_ context.Context, next, stop func()) {
+func timeoutPerCall(ctx context.Context) (_ context.Context, restart, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(newsCallTimeout, cancel)
 	return ctx, func() { timer.Reset(newsCallTimeout) }, func() { timer.Stop(); cancel() }
@@ -40,6 +40,7 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	if endsOnNews(name, input) {
 		callCtx, stop = a.interruptOnNews(ctx)
 	}
+	// The news is read while the call runs, which saves a round trip. early waits for that read.
 	early, stopEarly := a.startNewsFor(ctx, name, input)
 	defer stopEarly()
 	seen, err := call(callCtx)
@@ -77,21 +78,22 @@ func endsOnNews(name string, input []byte) bool {
 // piece once. The line holds counts, keys and names, and no text of another agent, so it needs no quoting.
 // If the board cannot be read, the news waits for the next call.
 func (a *Agent) news(ctx context.Context, early earlyNews) string {
-	ctx, next, stop := timeoutPerCall(client.WithIdempotencyKey(ctx, ""))
+	ctx = client.WithIdempotencyKey(ctx, "") // the requests below must not use the key of the tool's call
+	ctx, restartTimeout, stop := timeoutPerCall(ctx)
 	defer stop()
-	answer := a.takeNews(ctx, early(ctx), next)
-	next()
+	answer := a.takeNews(ctx, early(ctx), restartTimeout)
+	restartTimeout()
 	if a.Item != nil && answer != nil { // a worker's agent cannot claim items that were sent back; the worker starts new agents for those
 		answer.SentBack, answer.MoreSentBack = nil, 0
 	}
-	a.nameOnlyClaimable(ctx, answer, next)
+	a.nameOnlyClaimable(ctx, answer, restartTimeout)
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 
 // takeNews returns the news in read, or reads the news if read is nil, and marks that news as told. It returns nil if
 // the read fails.
 func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout func()) *wirepb.NewsAnswer {
-	for ; ; read = nil {
+	for {
 		if read == nil {
 			opts := a.newsOptions(ctx)
 			restartTimeout()
@@ -102,6 +104,7 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout fun
 		restartTimeout()
 		answer := read.answer
 		if a.Listener != nil && !a.Listener.advance(read.opts.AfterRev, answer, read.at, read.board.Incarnation()) {
+			read = nil // a concurrent call has told some of this news, or the board was made anew, so read again
 			continue
 		}
 		if a.NewsRev != nil {
@@ -110,7 +113,7 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout fun
 		if !answer.Fresh {
 			return answer
 		}
-		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); {
+		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); { // 0 leaves the position in the inbox as it is
 		case a.Listener != nil: // the Listener has moved its own position, whatever the board answered
 		case errors.Is(err, client.ErrNotActive):
 			return nil
@@ -230,14 +233,15 @@ func (a *Agent) EndingOnNews(ctx context.Context, loop *client.Loop) (_ context.
 	if lease.Interrupt(ctx) == nil {
 		return ctx, func() {}
 	}
-	key, release := a.Key, func() {}
+	key := a.Key
+	release := func() {}
 	if key == "" {
 		key, release = a.Client.ReserveKey()
 	}
 	answered := lease.CancelOnInterrupt(ctx, loop.Board(), loop.ID(), key)
 	return client.WithIdempotencyKey(ctx, key), func() {
-		// If the context has ended, the client still uses the key to withdraw the wait, so the key stays reserved.
 		answered()
+		// Release the key only while the context lives. After its end, the client still needs the key to withdraw the wait.
 		if ctx.Err() == nil {
 			release()
 		}

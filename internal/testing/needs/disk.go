@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// OneName tells whether the disk of the temporary directory takes two names for one.
+// OneName tells whether the disk of the temporary directory treats name and other as the same name, as some do with "a" and "A".
 func OneName(t testing.TB, name, other string) bool {
 	t.Helper()
 	dir := t.TempDir()

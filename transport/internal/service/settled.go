@@ -36,16 +36,16 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 // 4 needs a settled View, because its format cannot hold half of a change. And an unfinished edit that attaches files to many
 // items holds upload tickets, which are secrets that the export of a board must not show. The board "" stands for all.
 func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
-	level, older := BackupLevel(ctx, view)
-	older = older && level < state.Level4
-	if !older && !view.Board(board).HoldsTickets() {
+	level, belowCluster := BackupLevel(ctx, view)
+	isOldClient := belowCluster && level < state.Level4
+	if !isOldClient && !view.Board(board).HoldsTickets() {
 		return view, nil
 	}
 	view, settled := awaitSettled(ctx, n, view, board, limits.UnavailableAfter)
 	if view.Board(board).HoldsTickets() {
 		return nil, refusal.NotDone("an edit of the files of many items is under way", "repeat it when the edit has ended")
 	}
-	if older && !settled {
+	if isOldClient && !settled {
 		return nil, refusal.NotDone("a change of many items is under way, which this client is too old to back up",
 			"repeat it when the change has ended, or use the new raftboard binary")
 	}
@@ -59,6 +59,7 @@ func awaitSettled(ctx context.Context, n *node.Node, view *state.View, board str
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	for view.Unsettled() && (board == "" || view.Board(board).Unsettled()) {
+		// Take the channel before looking for a newer View, so that no change in between is missed.
 		if changed := n.Changed(); n.View() == view {
 			select {
 			case <-changed:

@@ -24,6 +24,7 @@ async def send_with_reports(
         return await session.send(request)
 
     def with_reports() -> bytes:
+        # Each report becomes the first member of its object, by replacing the object's opening brace.
         starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
         return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
 

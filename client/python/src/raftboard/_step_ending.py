@@ -1,4 +1,7 @@
-"""Lets running steps finish before a failed attempt ends, so that the next attempt does not pay for them again."""
+"""Lets running steps finish before a failed attempt ends, so that the next attempt does not pay for them again.
+
+A step is a part of a job whose result the board stores. A Hold is the client's record of one lease, with its steps.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -29,8 +32,9 @@ async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> Asyn
         raise
     except BaseExceptionGroup as group:
         # A TaskGroup wraps Suspended in a group, which `except Suspended` would miss. So raise a plain one instead.
-        for hold in holds() if is_suspension(group) else ():
-            hold.gate.raise_if_suspended()
+        if is_suspension(group):
+            for hold in holds():
+                hold.gate.raise_if_suspended()
         raise
 
 

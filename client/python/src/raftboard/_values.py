@@ -105,8 +105,8 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
     if kind is timedelta:
         return timedelta(seconds=value)
     if issubclass(kind, Mapping) and isinstance(value, dict):
-        keys, values = (*members, Any, Any)[:2]
-        pairs = {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
+        key_type, value_type = (*members, Any, Any)[:2]  # A parameter that is missing counts as Any.
+        pairs = {_key_from_json(key_type, key): from_json(value_type, member) for key, member in value.items()}
         return kind(pairs) if kind in (Counter, OrderedDict) else pairs
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
         # Find one type for each element. A named tuple has them in its fields, and tuple[int, str] in `members`.
@@ -116,8 +116,12 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         elif not (kind is tuple and members and ... not in members):
             members = (members[:1] or (Any,)) * len(value)
         items = [from_json(*pair) for pair in zip(members, value, strict=True)]
-        return items if inspect.isabstract(kind) else getattr(kind, "_make", kind)(items)
-    return value if isinstance(value, int | float if kind is float else kind) else NotImplemented
+        if inspect.isabstract(kind):  # A list will do for Sequence and the like.
+            return items
+        make = getattr(kind, "_make", kind)  # A named tuple takes a list only through _make.
+        return make(items)
+    accepted = (int | float) if kind is float else kind
+    return value if isinstance(value, accepted) else NotImplemented
 
 
 def _model(kind: Any, value: Any) -> Any:

@@ -40,12 +40,14 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 		return nil, &exitcode.Refused{Result: bad}
 	}
 	room := answer.GetRoom()
-	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil, left: room}, nil
+	level3 := room != nil && room.BudgetBytes != nil // a cluster has a budget only from that level on
+	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: level3, left: room}, nil
 }
 
 // items checks every item. It also fills in the list's summary, from which the later notes are made.
 func (c *backlogCheck) items(list *postList) error {
-	list.patterns, list.growth = map[string]bool{}, make([]uint16, list.Len())
+	list.patterns = map[string]bool{}
+	list.growth = make([]uint16, list.Len())
 	for i, item := range list.all() {
 		if err := cmp.Or(c.expectNamespace(list.ctx, item.Key, boardpb.Mode_MODE_LEASED), c.item(item)); err != nil {
 			return &client.ItemError{Index: i, Err: err}
@@ -150,6 +152,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		fits := !fit.OverBoard && !fit.OverBudget
 		return fits && left != nil && bytes > *left/5*4
 	}
+	// Find the limit that the items exceed or come close to: the disk budget, the memory budget, or the board's own limit.
 	var field, sizes, advice string
 	switch most := c.mostBoardBytes(); {
 	case fit.OverDisk, tight(fit.Bytes+growth, fit.DiskLeft):
@@ -157,7 +160,8 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		sizes = fmt.Sprintf("the new items take %s of the cluster's disk budget, and %s are left", render.Bytes(fit.Bytes), render.Bytes(*fit.DiskLeft))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {disk-budget} raises it if the nodes have the space; ")
 	case fit.OverBudget, tight(fit.Memory, fit.MemoryLeft):
-		field, growth = boardpb.FieldMemoryBudget, 0 // the memory that is charged for an unfinished item already covers finishing it
+		field = boardpb.FieldMemoryBudget
+		growth = 0 // the memory that is charged for an unfinished item already covers finishing it
 		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left",
 			render.Bytes(asInStatus(fit.Memory)), render.Bytes(asInStatus(*fit.MemoryLeft)))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
@@ -199,7 +203,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 // That figure is a quarter higher.
 func asInStatus(liveBytes uint64) uint64 { return liveBytes + liveBytes/4 }
 
-// inMemory is how many of an entry's bytes count against the memory budget.
+// inMemory is how many of an entry's bytes count against the memory budget. A large value stays on disk, so only a reference to it counts.
 func (c *backlogCheck) inMemory(bytes uint64, value []byte) uint64 {
 	if large := c.left.GetLargeValueBytes(); large > 0 && uint64(len(value)) > large {
 		return bytes - uint64(len(value)) + c.left.ReferenceBytes
@@ -218,8 +222,9 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 		}
 		return &exitcode.Refused{Result: r}
 	}
-	hasDiskBudget, memoryLeft := c.level3 && c.left.DiskBytes != nil, c.left.GetBudgetBytes()
-	if hasDiskBudget {
+	hasDiskBudget := c.level3 && c.left.DiskBytes != nil
+	memoryLeft := c.left.GetBudgetBytes()
+	if hasDiskBudget { // BudgetBytes is then only an estimate for older clients
 		memoryLeft = c.left.MemoryBytes
 	}
 	switch {
@@ -237,7 +242,8 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 
 // nameLargestBoard adds to a budget's refusal which board takes the most room. It adds nothing if the status cannot be read.
 func (c *backlogCheck) nameLargestBoard(ctx context.Context, r *boardpb.Result) {
-	status, _ := c.a.remote.AskStatus(ctx, true)
+	const fromOneNode = true
+	status, _ := c.a.remote.AskStatus(ctx, fromOneNode)
 	size := (*wirepb.BoardRow).GetMemoryBytes
 	if r.Field == boardpb.FieldDiskBudget {
 		size = (*wirepb.BoardRow).GetLiveBytes

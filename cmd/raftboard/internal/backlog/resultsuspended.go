@@ -18,16 +18,21 @@ func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, af
 	if a.console.Out.Machine() && a.console.Out.Form != render.FormCSV {
 		return nil
 	}
-	candidates, last := map[string]*wirepb.ItemResult{}, ""
+	candidates := map[string]*wirepb.ItemResult{}
+	lastKey := "" // of the candidates, which come in the order of their keys
 	for _, item := range items {
 		isPutOff := item.Status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || item.Status == boardpb.ItemStatus_ITEM_STATUS_DELAYED
 		// Only an item that has been claimed before, and so has a generation, can have a suspended job.
 		if isPutOff && item.Generation > 0 {
-			candidates[item.Key], last = item, item.Key
+			candidates[item.Key] = item
+			lastKey = item.Key
 		}
 	}
+	if lastKey == "" {
+		return nil
+	}
 	q := &wirepb.LeasesQuery{Pattern: pattern, After: after, Limit: cli.ListPage, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}
-	for more := last != ""; more; more = q.After != "" && q.After < last {
+	for {
 		page, _, err := b.Leases(ctx, q, a.remote.Reading())
 		if err != nil {
 			return cli.Refused(err)
@@ -38,6 +43,8 @@ func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, af
 			}
 		}
 		q.After = page.Next
+		if q.After == "" || q.After >= lastKey {
+			return nil
+		}
 	}
-	return nil
 }

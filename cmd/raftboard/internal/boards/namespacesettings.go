@@ -18,8 +18,8 @@ import (
 // namespaceSetting is a number of a namespace that `board settings` changes without a schema file.
 type namespaceSetting struct {
 	name    string
-	anyMode bool // otherwise it belongs to leased namespaces
-	most    uint64
+	anyMode bool   // namespaces of every mode have it, and not only leased ones
+	most    uint64 // the highest value allowed
 	get     func(*boardpb.Namespace) uint64
 	set     func(*boardpb.Namespace, uint64)
 }
@@ -39,13 +39,13 @@ func namespaceSettings() []namespaceSetting {
 // changeNamespaces sets a number of some namespaces. The target is NAME for every leased namespace, or
 // PATTERN:NAME for those that the pattern names. known is false if NAME is no setting of namespaces.
 func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string, n uint64) (known bool, err error) {
-	pattern, name, some := strings.Cut(target, ":")
-	if !some {
+	pattern, name, hasPattern := strings.Cut(target, ":")
+	if !hasPattern {
 		pattern, name = "**", target
 	}
 	all := namespaceSettings()
 	i := slices.IndexFunc(all, func(q namespaceSetting) bool { return q.name == name })
-	if i < 0 || all[i].anyMode && !some { // without a pattern, max_value_bytes is the board's limit
+	if i < 0 || all[i].anyMode && !hasPattern { // without a pattern, max_value_bytes is the board's limit
 		return false, nil
 	}
 	if n > all[i].most {
@@ -70,9 +70,9 @@ func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string,
 
 // names tells whether a pattern selects a namespace: it equals the namespace's own pattern, or it ends with ** and covers that.
 func names(pattern string, ns *boardpb.Namespace) bool {
-	given, why := state.ParsePattern(pattern)
+	given, problem := state.ParsePattern(pattern)
 	own, _ := state.ParsePattern(ns.GetPattern())
-	isRecursive := why == "" && strings.HasSuffix(pattern, "**")
+	isRecursive := problem == "" && strings.HasSuffix(pattern, "**")
 	return pattern == ns.GetPattern() || isRecursive && given.Covers(own)
 }
 
@@ -88,7 +88,8 @@ func declareNamespace(s *boardpb.BoardSettings, target, value string) (known boo
 		return true, exitcode.Usagef(fmt.Sprintf(hint.Local.Reword("put '%s:mode=MODE' before it"), pattern), "%q names no namespace of this board", target)
 	}
 	if i < 0 {
-		i, s.Namespaces = len(s.Namespaces), append(s.Namespaces, &boardpb.Namespace{Pattern: pattern})
+		i = len(s.Namespaces)
+		s.Namespaces = append(s.Namespaces, &boardpb.Namespace{Pattern: pattern})
 	}
 	switch ns := s.Namespaces[i]; name {
 	case "writer":

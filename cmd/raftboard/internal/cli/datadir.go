@@ -42,7 +42,11 @@ func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
 // SignInAsLocalNode signs in with the certificate in a node's directory, for a command that has found no other
 // credential. It keeps endpoints that the user has given.
 func (g *Globals) SignInAsLocalNode(dir string) error {
-	g.DataDir, g.typed["endpoints"], g.signedIn = dir, g.flags.Changed("endpoints"), true
+	g.DataDir = dir
+	// signInAsNode keeps only endpoints that were typed on the command line. Changed is also true for endpoints from
+	// RAFTBOARD_ENDPOINTS, so this keeps those too.
+	g.typed["endpoints"] = g.flags.Changed("endpoints")
+	g.signedIn = true
 	return g.signInAsNode()
 }
 
@@ -62,7 +66,8 @@ func (g *Globals) signInAsNode() error {
 	}
 	g.ownNode = access
 	if !g.Typed("endpoints") {
-		g.Endpoints, g.flags.Lookup("endpoints").Changed = []string{access.Endpoint}, true
+		g.Endpoints = []string{access.Endpoint}
+		g.flags.Lookup("endpoints").Changed = true
 	}
 	for flag, value := range map[string]string{"cacert": access.TLS.CA, "cert": access.TLS.Cert, "key": access.TLS.Key,
 		"server-name": access.ServerName, "token": "", "token-file": ""} {
@@ -97,6 +102,7 @@ func (g *Globals) nameOnlyOwnNode(cfg *client.Config) (err error) {
 		}
 		return dial(ctx, addr)
 	}
+	// Make the TLS settings again without a fixed server name, so that each node is checked against the name in its address.
 	unnamed := *g
 	unnamed.serverName = ""
 	cfg.TLS, err = unnamed.Secure()
@@ -104,11 +110,11 @@ func (g *Globals) nameOnlyOwnNode(cfg *client.Config) (err error) {
 }
 
 func (g *Globals) noLocalAccess(err error) error {
-	switch _, missing := os.Stat(g.DataDir); {
+	switch _, statErr := os.Stat(g.DataDir); {
 	case errors.Is(err, fs.ErrPermission):
 		return &exitcode.Error{Status: exitcode.Forbidden, Msg: "you may not read the node's directory " + g.DataDir,
 			Hint: "repeat the command with sudo, or as the node's user"}
-	case errors.Is(missing, fs.ErrNotExist):
+	case errors.Is(statErr, fs.ErrNotExist):
 		return exitcode.Usagef("give --data-dir the directory of the node on this machine; elsewhere, run raftboard login first",
 			"the data directory %s does not exist", g.DataDir)
 	case errors.Is(err, fs.ErrNotExist):

@@ -15,7 +15,8 @@ import (
 // from the file that a parent command keeps current. In turn, the members that the client learns of are passed on to the profile and to
 // this process's children.
 func (rem *Remote) followCluster(cfg *client.Config) {
-	if p := rem.g.login.profile; rem.g.login.endpoints {
+	if endpointsAreFromProfile := rem.g.login.endpoints; endpointsAreFromProfile {
+		p := rem.g.login.profile
 		cfg.FindNodes = func() client.Membership {
 			return client.Membership{ClusterID: p.ClusterID, Endpoints: p.SavedEndpoints()}
 		}
@@ -27,10 +28,10 @@ func (rem *Remote) followCluster(cfg *client.Config) {
 		rem.saver.Load().Heard()
 		rem.shared.Load().membersChanged()
 	}
-	verbose := cfg.OnState
+	earlierOnState := cfg.OnState
 	cfg.OnState = func(state client.State) {
-		if verbose != nil {
-			verbose(state)
+		if earlierOnState != nil {
+			earlierOnState(state)
 		}
 		if state.Kind == client.StateConnected {
 			rem.outage.end()
@@ -84,7 +85,7 @@ func (n *outageNotice) begin(explain func(context.Context) bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	timer := time.AfterFunc(noLeader+time.Second, func() {
 		if !explain(ctx) && ctx.Err() == nil {
-			n.end()
+			n.end() // nothing was said, so a later call of begin may try again
 		}
 	})
 	n.cancel = func() {

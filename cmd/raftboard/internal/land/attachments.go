@@ -61,8 +61,14 @@ func (b *Branch) KindOfOutput() string { return fmt.Sprintf("git %s %s", b.Name,
 // storeFiles uploads the command's files, and attaches them to the result together with the inherited files that they
 // do not replace.
 func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committed bool) error {
-	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Ignored: a.note.Ignored}, committed,
-		&boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.inherited}}))
+	// If the upload fails, this memo stays with the kept output, and keptWork reads it in a later attempt.
+	memo := unstoredWork{
+		Work:      landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Ignored: a.note.Ignored},
+		Committed: committed,
+		Offer: &boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites,
+			Attachments: a.inherited},
+	}
+	own, err := a.Files(ctx, offer, asJSON(memo))
 	a.done.Attachments = withInherited(own, a.inherited)
 	// If inherited files were added, the offer on the board lacks them and must be made again.
 	a.offered = a.offered && len(a.done.Attachments) == len(own)
@@ -112,14 +118,16 @@ func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 		a.note.From = &work.Work
 	}
 	err := a.takeOver(ctx, &work.Work, work.Offer)
-	a.offered, a.clearedOffer = false, err == nil // the board has not seen this offer
+	a.offered = false           // the board has not seen this offer
+	a.clearedOffer = err == nil // so passOnFiles must offer the files if the work does not land
 	return err
 }
 
 // passOnFiles offers the attachments again when an attempt ends without landing, because the attempt cleared the earlier offer when it
 // began. If offering them fails, the next attempt warns that the files are lost.
 func (a *attempt) passOnFiles(ctx context.Context) {
-	files, next := a.inherited, a.note.Next
+	files := a.inherited
+	next := a.note.Next // the work that this attempt leaves to the next one, if any
 	if next != nil {
 		files = a.done.Attachments
 	}

@@ -57,7 +57,7 @@ type Branch struct {
 	onBranch     atomic.Value  // the last tip's commit that the branch was seen to contain
 	prepared     atomic.Bool   // a work tree has been made and set up
 	landed       atomic.Bool   // a commit of this process has landed
-	lacksNothing atomic.Value  // the tip.Start under which the branch was seen to have all done items
+	lacksNothing atomic.Value  // a tip.Start, which names one run of landing; in that run, the branch was seen to have all done items
 	checking     chan struct{} // has an entry for each running check
 	sideHooks    sideHooks
 	sweepNow     chan struct{}
@@ -183,20 +183,22 @@ const (
 // Watch does what dead workers have left undone, until ctx ends: it pushes a tip that has not reached the branch, and
 // sweeps up their work trees and refs.
 func (b *Branch) Watch(ctx context.Context) {
-	before, swept := "", time.Now()
+	previousTip := ""
+	swept := time.Now()
 	for concurrent.Sleep(ctx, watchEvery) == nil {
 		t, err := b.readTip(ctx)
 		if err != nil { // the worker warns of an outage
 			continue
 		}
 		// The tip is the same as at the last look, so the worker that set it has had time to push it.
-		if t.Commit == before && t.Commit != b.onBranch.Load() {
+		if t.Commit == previousTip && t.Commit != b.onBranch.Load() {
 			if _, err = b.catchUp(ctx); err != nil {
 				b.warn(ctx, err)
 				_ = concurrent.Sleep(ctx, longestPause-watchEvery)
 			}
 		}
-		before = t.Commit
+		previousTip = t.Commit
+		// Sweep if somebody has asked for it, or if the regular sweep is due.
 		select {
 		case <-b.sweepNow:
 		default:

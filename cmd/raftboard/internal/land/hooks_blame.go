@@ -22,7 +22,8 @@ import (
 // brokenHook is the error of a hook that also rejects a commit without the item's work.
 type brokenHook struct{ error }
 
-// blameCommit decides what becomes of work that could not be committed.
+// blameCommit decides what becomes of work that could not be committed. It returns a mendable error if the work is at fault, so that
+// another attempt may mend it. It returns an uncommitted error if the finished work must be kept, as when a hook is at fault.
 func (a *attempt) blameCommit(ctx context.Context, d draft, failure error) error {
 	t := a.tree
 	if t.Refused {
@@ -33,6 +34,7 @@ func (a *attempt) blameCommit(ctx context.Context, d draft, failure error) error
 	switch timedOut := errors.Is(failure, client.ErrTimeLimit); {
 	case is[uncommitted](failure):
 		return failure
+	// A message hook has refused, or has run out of time. Git writes messageFile only after the pre-commit hook has passed.
 	case is[messageRefused](failure), timedOut && exists(t.own(messageFile)):
 		refusal, untried = a.tryMessageHooks(ctx, d.base)
 		if refusal != nil && !a.rejectsEveryMessage(ctx, d.base, refusal) {
@@ -80,11 +82,11 @@ func (a *attempt) rejectsEveryMessage(ctx context.Context, base string, refusal 
 	}
 	a.warn(ctx, a.inScratchTree(ctx, base, a.Env, func(trial *attempt) error {
 		q := a.clone.inquire(ctx)
-		landed := q.messageOf(base)
+		landedMessage := q.messageOf(base) // the branch has accepted this message before
 		err := cmp.Or(q.err, trial.prepareForHook(ctx, base), trial.tree.stageTrialFile(ctx))
 		for _, name := range a.clone.messageHooks() {
 			if err == nil && !rejects {
-				rejects, err = trial.failsWithoutReading(ctx, name, landed)
+				rejects, err = trial.failsWithoutReading(ctx, name, landedMessage)
 			}
 		}
 		return err
@@ -110,6 +112,7 @@ func (a *attempt) failsWithoutReading(ctx context.Context, hook, text string) (b
 	if err := os.WriteFile(file, []byte(text+"\n"), 0o666); err != nil {
 		return false, err
 	}
+	// The hook runs twice. The file is removed after the first run, so the second run does not have it.
 	var answers [2]string
 	for i := range answers {
 		refusal := a.runHookWith(ctx, hook, file, `>"$RAFTBOARD_HOOK_OUTPUT" 2>&1`)
@@ -161,13 +164,15 @@ func (a *attempt) redoAfterConflict(ctx context.Context, files []string) error {
 	if err != nil {
 		return a.postponeStart(ctx, err)
 	}
-	a.note.From.FinishedFor, a.note.From.TakesTurn, a.note.Ref = "", true, a.note.From.Ref
+	a.note.From.FinishedFor = "" // the work no longer counts as finished
+	a.note.From.TakesTurn = true // the next attempt first reserves the work's files
+	a.note.Ref = a.note.From.Ref
 	a.reportStage(ctx, landnote.Saved, nil)
-	met := fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(files))
+	conflict := fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(files))
 	if once {
-		return met
+		return conflict
 	}
-	return client.RetryAfter(time.Millisecond, fmt.Errorf("%w; it had to wait for a hook, so this uses no attempt", met))
+	return client.RetryAfter(time.Millisecond, fmt.Errorf("%w; it had to wait for a hook, so this uses no attempt", conflict))
 }
 
 // withoutRefusedSubject removes the subject that marks saved work as refused, and so leaves the command's own message.

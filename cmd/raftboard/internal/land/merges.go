@@ -15,20 +15,25 @@ import (
 // findMerged lists the newest commits in a range that are also on a branch of the remote. They must stay parents of the
 // work, or a later merge would meet the same conflicts again. It asks the remote, because a command can write the
 // clone's own refs.
-func (a *attempt) findMerged(ctx context.Context, commits []string) (merged []string, err error) {
+func (a *attempt) findMerged(ctx context.Context, commits []string) ([]string, error) {
 	branches := mirror(a.home) + filepath.Base(a.tree.Dir) + "/"
 	if err := a.clone.fetch(ctx, "+refs/heads/*:"+branches+"*"); err != nil {
 		return nil, err
 	}
 	q := a.tree.git.inquire(ctx)
+	// The private commits are those of the range that no branch of the remote has. All others were merged.
 	private := strings.Fields(q.run(slices.Concat([]string{"rev-list"}, commits, []string{"--not", "--glob=" + branches, "--"})...))
-	var older []string
+	var merged, theirParents []string
 	for line := range strings.Lines(q.run(slices.Concat([]string{"rev-list", "--parents"}, commits, []string{"--"})...)) {
-		if family := strings.Fields(line); !slices.Contains(private, family[0]) {
-			merged, older = append(merged, family[0]), append(older, family[1:]...)
+		fields := strings.Fields(line)
+		commit, parents := fields[0], fields[1:]
+		if !slices.Contains(private, commit) {
+			merged = append(merged, commit)
+			theirParents = append(theirParents, parents...)
 		}
 	}
-	return without(merged, older), cmp.Or(q.err, a.clone.deleteRefs(ctx, branches))
+	newest := without(merged, theirParents)
+	return newest, cmp.Or(q.err, a.clone.deleteRefs(ctx, branches))
 }
 
 func isMerge(move refMove) bool {
@@ -43,10 +48,10 @@ func (t *tree) adoptMerged(ctx context.Context, commit string) error {
 	return err
 }
 
-// earlierMerge is what earlier work had merged.
+// earlierMerge is what the work of an earlier attempt had merged.
 type earlierMerge struct {
 	parents []string
-	brought map[string][]string // by file, the lines of the work's patch that came from those parents
+	brought map[string][]string // maps each file to the lines of the work's patch that came from those parents
 }
 
 // patchLines lists by file the lines that a diff adds and removes. For a file without such lines, as a binary one, the
@@ -70,15 +75,20 @@ func common(some, others []string) []string { return without(some, without(some,
 // noteEarlierMerge records which lines the earlier work's merge has brought, for keepEarlierMerge to compare after the
 // command.
 func (t *tree) noteEarlierMerge(ctx context.Context) error {
-	m, q := earlierMerge{t.Merged, map[string][]string{}}, t.git.inquire(ctx)
+	m := earlierMerge{parents: t.Merged, brought: map[string][]string{}}
+	q := t.git.inquire(ctx)
 	for _, parent := range m.parents {
-		theirs := patchLines(q, "diff-tree", cmp.Or(q.lookUp("merge-base", t.Start, parent), t.Start), parent)
-		for name, lines := range patchLines(q, "diff-index", "--cached", t.Start) {
-			m.brought[name] = common(lines, theirs[name])
+		// The merge has brought the lines that both the parent's branch and the staged work change.
+		forkPoint := cmp.Or(q.lookUp("merge-base", t.Start, parent), t.Start)
+		theirs := patchLines(q, "diff-tree", forkPoint, parent)
+		for name, staged := range patchLines(q, "diff-index", "--cached", t.Start) {
 			if theirs[name] == nil {
 				delete(m.brought, name)
-			} else if len(m.brought[name]) == 0 { // the resolution of a conflict has rewritten them
-				m.brought[name] = without(lines, nil)
+				continue
+			}
+			m.brought[name] = common(staged, theirs[name])
+			if len(m.brought[name]) == 0 { // the resolution of a conflict has rewritten the parent's lines, so all staged lines count
+				m.brought[name] = without(staged, nil) // this only removes repeats
 			}
 		}
 	}
@@ -90,13 +100,17 @@ func (t *tree) noteEarlierMerge(ctx context.Context) error {
 // changes away. Git would take such a merge for a revert, and remove the changes from their own branch at the next
 // merge.
 func (a *attempt) keepEarlierMerge(ctx context.Context) error {
-	t, m, q := a.tree, a.tree.earlierMerge, a.tree.git.inquire(ctx)
+	t := a.tree
+	m := t.earlierMerge
+	q := t.git.inquire(ctx)
 	if len(m.parents) == 0 {
 		return nil
 	}
-	now, undone := patchLines(q, "diff-index", "--cached", t.Start), 0
+	staged := patchLines(q, "diff-index", "--cached", t.Start)
+	undone := 0 // counts the files that have lost more than half of the merged lines
 	for name, lines := range m.brought {
-		if 2*len(without(lines, now[name])) > len(lines) {
+		gone := without(lines, staged[name])
+		if 2*len(gone) > len(lines) {
 			undone++
 		}
 	}
@@ -105,7 +119,8 @@ func (a *attempt) keepEarlierMerge(ctx context.Context) error {
 		return nil
 	}
 	for _, parent := range m.parents {
-		if !slices.ContainsFunc(t.Merged, func(newer string) bool { return q.contains(newer, parent) }) && q.err == nil {
+		isIncluded := slices.ContainsFunc(t.Merged, func(newer string) bool { return q.contains(newer, parent) })
+		if !isIncluded && q.err == nil {
 			t.Merged = append(t.Merged, parent)
 		}
 	}
@@ -123,6 +138,6 @@ func (t *tree) beginMerge() error {
 // cameByMerge tells whether a merged branch has the file as the change leaves it.
 func (t *tree) cameByMerge(q *inquiry, c change) bool {
 	return slices.ContainsFunc(slices.Concat(t.Merged, t.earlierMerge.parents), func(parent string) bool {
-		return strings.HasSuffix(c.after, " "+q.objectOf(parent+":"+c.path))
+		return strings.HasSuffix(c.after, " "+q.objectOf(parent+":"+c.path)) // c.after has the form "MODE OBJECT"
 	})
 }

@@ -42,8 +42,8 @@ var windowsSyntax = []struct{ posix, powerShell string }{
 	{`'("[^"]*")'`, `$1 --text`},
 }
 
-// localText rewrites a text of help for the user's shell. The replacements from windowsPhrases are not reworded, so the scripts in them
-// keep their quotes.
+// localText rewrites a text of help for the user's shell. Reword changes the quotes first, so the phrases to look for are reworded in
+// the same way. Their replacements are not, so the scripts in them keep their quotes.
 func localText(text string) string {
 	if hint.Local == hint.POSIX {
 		return text
@@ -64,5 +64,7 @@ func localExample(example string) string {
 	for _, rule := range windowsSyntax {
 		example = regexp.MustCompile(rule.posix).ReplaceAllString(example, rule.powerShell)
 	}
-	return regexp.MustCompile(`printf "[^"]*"`).ReplaceAllStringFunc(example, strings.NewReplacer(`printf `, ``, `\n"`, `"`, `\n`, `", "`).Replace)
+	// PowerShell pipes a list of strings as lines, so printf "a\nb\n" becomes "a", "b".
+	toList := strings.NewReplacer(`printf `, ``, `\n"`, `"`, `\n`, `", "`)
+	return regexp.MustCompile(`printf "[^"]*"`).ReplaceAllStringFunc(example, toList.Replace)
 }

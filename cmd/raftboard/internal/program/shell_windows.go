@@ -20,6 +20,7 @@ var (
 // shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.
 // Several words are a command with its arguments, so an argument such as "R&D" gets back the quotes that the user's shell has removed.
 func shellLine(path string, args []string) (string, error) {
+	// start is the index of the first word after /c, or 0 if there is no /c.
 	start := 1 + slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "/c") })
 	if start == 0 || start == len(args) {
 		return windows.ComposeCommandLine(append([]string{path}, args...)), nil
@@ -35,6 +36,7 @@ func shellLine(path string, args []string) (string, error) {
 		switch {
 		case !strings.ContainsAny(word, "&|<>^") || cmdOperator.MatchString(word):
 			words[i] = windows.EscapeArg(word)
+		// The word needs quotes. But another quote or a final backslash could undo them, and they would disable a redirection.
 		case hasQuote, mayRedirect.MatchString(word), strings.HasSuffix(word, `\`):
 			return "", errors.New("cmd could take a part of these arguments for a command or a redirection; give it the whole line as one argument")
 		default:

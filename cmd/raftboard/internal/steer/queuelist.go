@@ -58,7 +58,8 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		heads = append(heads, strings.ToUpper(word))
 	}
 	view := render.View{Table: &render.Table{Columns: render.Cols(append(heads, "+BY", "+CHANGED", "NOTE")...), Empty: "the board has no leased namespace"}}
-	queues, sums := []jsonform.Object{}, map[string]string{}
+	queues := []jsonform.Object{}
+	sums := map[string]string{} // for each pattern, the text that adds up what its jobs have counted
 	for _, p := range patterns {
 		queue, read, err := b.QueueWithSums(ctx, p, a.remote.Reading())
 		if err != nil {
@@ -66,8 +67,10 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		}
 		o := jsonform.Obj("pattern", p, "counts", jsonform.Counts(queue.GetCounts()))
 		o.AddSet("sums", jsonform.Sums(queue.GetSums()))
-		rev, queues, sums[p] = max(rev, read.Rev), append(queues, o), attempttext.Counts(queue.GetSums())
-		if ruleOf(rules, p) == nil {
+		queues = append(queues, o)
+		rev = max(rev, read.Rev)
+		sums[p] = attempttext.Counts(queue.GetSums())
+		if ruleOf(rules, p) == nil { // a pattern with a rule gets its row in the next loop
 			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}, sums[p]))
 		}
 	}
@@ -84,7 +87,9 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 // a cluster with such a node cannot have any.
 func readRules(ctx context.Context, b *client.Board, pattern string, opts client.ReadOptions) (rules []*wirepb.RuleRow, rev uint64, err error) {
 	answer, read, err := b.Rules(ctx, pattern, opts)
-	if e, is := errors.AsType[*client.Error](err); errors.Is(err, client.ErrNotActive) || is && e.Result.GetField() == "query" {
+	refusal, isRefusal := errors.AsType[*client.Error](err)
+	unknownQuery := isRefusal && refusal.Result.GetField() == "query"
+	if errors.Is(err, client.ErrNotActive) || unknownQuery {
 		return nil, 0, nil
 	}
 	return answer.GetRules(), read.Rev, cli.Refused(err)

@@ -35,28 +35,31 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 // is named after the last part of its path. Where names would collide, as with images/1.png and masks/1.png, they keep the directories
 // that differ.
 func Find(paths []string, before ...File) ([]File, error) {
-	files, pathOf := slices.Clone(before), map[string]string{}
+	files := slices.Clone(before)
+	pathOf := map[string]string{} // maps the name of each of the files to its path
 	for _, f := range before {
 		pathOf[f.Name] = f.Path
 	}
-	walked, err := walkApart(paths)
+	walked, walkErr := walkApart(paths)
 	for i, found := range walked {
 		local := paths[i]
 		if len(found) == 0 {
 			return nil, refuse("leave it out, or put a file into it", "the directory %q has no files", local)
 		}
 		for _, f := range found {
-			if other, taken := pathOf[f.Name]; !taken || cli.FromRoot(other) != cli.FromRoot(f.Path) {
-				files, pathOf[f.Name] = append(files, f), f.Path
+			if other, taken := pathOf[f.Name]; taken && cli.FromRoot(other) == cli.FromRoot(f.Path) {
+				continue // the same file was given twice
 			}
+			files = append(files, f)
+			pathOf[f.Name] = f.Path
 		}
 		if len(files) > attachname.MaxFiles {
 			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, attachname.MaxFiles)
 		}
 	}
 	// The error of walkApart is reported only now, so that a fault in an earlier path comes first.
-	if err != nil {
-		return nil, err
+	if walkErr != nil {
+		return nil, walkErr
 	}
 	var names []string
 	for _, f := range files {
@@ -68,15 +71,18 @@ func Find(paths []string, before ...File) ([]File, error) {
 	return files, nil
 }
 
-// walkApart returns the files of each path, with directories added to the names that would collide. It stops at an
-// error, or once there are too many files.
+// walkApart returns the files of each path, and keeps their names apart. It stops at an error, or once there are too many files.
+//
+// It works in three passes. The first lists the files, and notes the paths that give the same name, such as a/images/1.png and
+// a/masks/1.png. The second finds the directory above all such paths, here a. The third names their files from that directory
+// on, here images/1.png and masks/1.png.
 func walkApart(paths []string) ([][]File, error) {
 	var walked [][]File
-	var fullPaths []string       // of the elements of walked
-	dirOf := map[string]string{} // by the name of a file: where its first path lies
+	var fullPaths []string          // fullPaths[i] is the absolute path that gave walked[i]
+	firstDir := map[string]string{} // maps a file's name to the parent directory of the first path that gave this name
 	common := commonDirs{}
 	for _, local := range paths {
-		if len(dirOf) > attachname.MaxFiles {
+		if len(firstDir) > attachname.MaxFiles {
 			break
 		}
 		local = asOnDisk(local)
@@ -89,8 +95,8 @@ func walkApart(paths []string) ([][]File, error) {
 		walked = append(walked, found)
 		fullPaths = append(fullPaths, full)
 		for _, f := range found {
-			dirOf[f.Name] = cmp.Or(dirOf[f.Name], dir)
-			if dirOf[f.Name] != dir { // a path in another directory gives the same name
+			firstDir[f.Name] = cmp.Or(firstDir[f.Name], dir)
+			if firstDir[f.Name] != dir { // a path in another directory gives the same name
 				common[base] = dir
 			}
 		}
@@ -104,7 +110,8 @@ func walkApart(paths []string) ([][]File, error) {
 	return walked, nil
 }
 
-// commonDirs maps the last part of paths that collide to the directory above them all.
+// commonDirs has an entry for each group of paths that collide. The key is the last part that those paths share, and the value is the
+// directory above them all.
 type commonDirs map[string]string
 
 func (c commonDirs) collides(path string) bool { return c[filepath.Base(path)] != "" }

@@ -202,7 +202,8 @@ func (l *claimList) pageLimit(whole bool) uint32 {
 	return min(room, mostRows-1) + 1 // one beyond the limit shows whether there are more
 }
 
-// addPage counts the rows that the flags ask for, and lists them up to --limit. It tells whether it passed over any other row.
+// addPage counts the rows that the flags ask for, and lists them up to --limit. It tells whether the page also had
+// a row that the flags do not ask for.
 func (l *claimList) addPage(page *wirepb.LeasesAnswer, read client.Read) (passedOver bool) {
 	l.rev = max(l.rev, read.Rev)
 	for _, row := range page.GetLeases() {
@@ -271,7 +272,8 @@ func addProcesses(t *render.Table, rows []*wirepb.LeaseRow) {
 func countsLine(counts map[string]int) string {
 	total, parts := 0, []string{}
 	for _, status := range slices.Sorted(maps.Keys(counts)) {
-		total, parts = total+counts[status], append(parts, fmt.Sprintf("%d %s", counts[status], status))
+		total += counts[status]
+		parts = append(parts, fmt.Sprintf("%d %s", counts[status], status))
 	}
 	return cli.CountOf(total, "item") + ": " + strings.Join(parts, ", ")
 }
@@ -280,12 +282,13 @@ func countsLine(counts map[string]int) string {
 // work. It also mentions the items of work --git that cannot land, that is, be merged. These are only remarks, so it prints
 // nothing if the node cannot count the items, as may happen at feature level 1.
 func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
-	heldUp := concurrent.Start(func() *wirepb.SearchAnswer {
+	awaitHeldUp := concurrent.Start(func() *wirepb.SearchAnswer {
 		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
 		return found
 	})
 	answer, _, err := b.Queue(ctx, cmp.Or(pattern, "**"), a.remote.Reading())
-	n, found := answer.GetCounts(), heldUp()
+	n := answer.GetCounts()
+	found := awaitHeldUp()
 	if err != nil {
 		return
 	}
@@ -303,7 +306,7 @@ func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern str
 // partialNote names the newest partial work on an unfinished item, or is "".
 func partialNote(l *boardpb.Lease) string {
 	refs, omitted := l.GetPartialRefs(), l.GetPartialOmitted()
-	for _, p := range l.GetPrevious() {
+	for _, p := range l.GetPrevious() { // if this attempt has no partial work, look at the earlier attempts
 		if len(refs) == 0 {
 			refs, omitted = p.GetPartialRefs(), p.GetPartialOmitted()
 		}
@@ -318,40 +321,31 @@ func partialNote(l *boardpb.Lease) string {
 // milliseconds.
 func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	l := row.GetLease()
-	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""
-	holder, loop, age := l.GetOwner(), l.GetLoop(), int64(0)
+	holder, loop := l.GetOwner(), l.GetLoop()
+	word := render.Cell{Text: jsonform.LeaseWord(l)} // the column STATE
+	var left render.Cell                             // the column LEFT, which is the time until the lease ends
+	var note string
+	var age int64
 	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED {
 		word.Text = l.Status().Word()
 	}
 	switch word.Text {
 	case "held":
-		left.Text, age = render.Duration(row.GetExpiresInMs()), now-l.GetAcquiredTMs()
-		if row.GetFreeInMs() > 0 { // its time is up, but no lease expires during the grace period after an election
-			left, note = render.Cell{Text: render.Duration(row.GetFreeInMs()), Style: render.Warn}, board.KeptByGrace
-			break
-		}
-		if row.GetExpiresInMs() <= 0 {
-			left, word = render.Cell{Text: "expired", Style: render.Bad}, render.Cell{Text: "expired", Style: render.Bad}
-		} else if 4*row.GetExpiresInMs() < l.GetDurationMs() { // less than a quarter of the lease is left
-			left.Text, left.Style = left.Text+" !", render.Warn
-		}
-		switch n := row.GetMissedKeepalives(); n {
-		case 0:
-		case 1:
-			note = "missed 1 keepalive"
-		default:
-			note = fmt.Sprintf("missed %d keepalives", n)
-		}
+		age = now - l.GetAcquiredTMs()
+		word, left, note = cellsOfHeldLease(row)
 	case "expired":
-		word.Style, left = render.Bad, render.Cell{Text: "expired", Style: render.Bad}
+		word.Style = render.Bad
+		left = render.Cell{Text: "expired", Style: render.Bad}
 		age = now - l.GetEndedTMs()
 		if p := l.GetPrevious(); len(p) > 0 && holder == "" {
 			holder, loop = p[0].GetOwner(), p[0].GetLoop()
 		}
 	case "parked":
-		word.Style, note = render.Warn, l.GetReason()
+		word.Style = render.Warn
+		note = l.GetReason()
 	case "done":
-		word.Style, note = render.Good, l.GetResultRef()
+		word.Style = render.Good
+		note = l.GetResultRef()
 	}
 	if note == "" && l.GetReason() != "" {
 		note = l.GetReason()
@@ -360,7 +354,8 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 		note = "not in the queue: deleted, or never posted"
 	}
 	if wait := waitNote(row, now); wait != "" {
-		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
+		word = render.Cell{Text: l.Status().Word()}
+		left = render.Cell{}
 		if l.GetWait() != "" { // the item's job waits, and the note so far would only repeat that
 			note = ""
 		}
@@ -377,6 +372,30 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	}
 	return []render.Cell{{Text: l.GetKey()}, {Text: holder}, {Text: loop}, left, {Text: ageText},
 		{Text: cli.Num(l.GetGeneration())}, word, {Text: note}}
+}
+
+// cellsOfHeldLease returns the columns STATE, LEFT and NOTE for a lease that the board still counts as held.
+func cellsOfHeldLease(row *wirepb.LeaseRow) (word, left render.Cell, note string) {
+	held := render.Cell{Text: "held"}
+	if row.GetFreeInMs() > 0 { // its time is up, but no lease expires during the grace period after an election
+		return held, render.Cell{Text: render.Duration(row.GetFreeInMs()), Style: render.Warn}, board.KeptByGrace
+	}
+	switch n := row.GetMissedKeepalives(); n {
+	case 0:
+	case 1:
+		note = "missed 1 keepalive"
+	default:
+		note = fmt.Sprintf("missed %d keepalives", n)
+	}
+	leftMs := row.GetExpiresInMs()
+	switch {
+	case leftMs <= 0:
+		expired := render.Cell{Text: "expired", Style: render.Bad}
+		return expired, expired, note
+	case 4*leftMs < row.GetLease().GetDurationMs(): // less than a quarter of the lease is left
+		return held, render.Cell{Text: render.Duration(leftMs) + " !", Style: render.Warn}, note
+	}
+	return held, render.Cell{Text: render.Duration(leftMs)}, note
 }
 
 // waitNote says what keeps an item that nobody holds from being claimed, or "".
@@ -408,7 +427,8 @@ func waitNote(row *wirepb.LeaseRow, now int64) string {
 // blockedNote names the items that block an item: those that must be done first ("needs"), and those that must only have
 // ended first ("after").
 func blockedNote(row *wirepb.LeaseRow) string {
-	l, needs, after := row.GetLease(), "", ""
+	l := row.GetLease()
+	var needs, after string
 	// BlockedBy is a list of limited length. The unmet needs come first, and may leave no room for the items of "after".
 	named := row.GetBlockedBy()
 	unmet := min(int(l.GetUnmet()), len(named))

@@ -110,18 +110,18 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 		return err
 	}
 	defer stopGuard()
-	defer sweepDirs()()
+	finishSweep := sweepDirs()
+	defer finishSweep()
 	cli.SurviveClosedOutput()
 	c := &cli.Taker{Remote: a.remote, Board: b, TTL: cli.LoopTTL(f.ttl)}
 	defer c.Close(ctx)
-	// The lease must stay renewed while an interrupted command shuts down, so the context work does not end with ctx. Until
-	// the lease is granted there is no command, so for that time an interrupt does cancel work. stay cuts this link, and
-	// returns false if the interrupt came first.
-	work, leave := context.WithCancel(context.WithoutCancel(ctx))
-	defer leave()
-	stay := context.AfterFunc(ctx, leave)
+	// The lease is renewed for as long as the context work lasts. That must outlast an interrupt, so that the command can shut
+	// down under its lease. An interrupt cancels work only while run still waits for the lease.
+	work, cancelWork := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancelWork()
+	ignoreInterrupts := context.AfterFunc(ctx, cancelWork)
 	r, err := a.take(work, c, []string{f.claim}, f.claimFlags)
-	if !stay() {
+	if wasInterrupted := !ignoreInterrupts(); wasInterrupted {
 		return ctx.Err()
 	}
 	if err != nil {
@@ -180,7 +180,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		stopCounts()
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], cause), a.finish(f, lease, client.ErrStopWork))
 	}
-	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
+	const releaseParks = true // a release by the command counts against the limit on attempts
+	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, releaseParks)
 	if err != nil {
 		return notStarted(err)
 	}
@@ -250,15 +251,16 @@ func (a *app) finishChild(ctx context.Context, f *runFlags, c endedChild) error 
 		return errors.Join(loginGone, a.finish(f, lease, client.ErrStopWork))
 	}
 	// A command that could not store its files has left its completion to this process, and may have failed for that alone.
-	_, left, intact := job.LeftCompletion(files.out)
+	_, leftCompletion, intact := job.LeftCompletion(files.out)
 	failureExcused := intact && commandFailed(ending)
-	if left && (ending == nil || failureExcused) && !endedItself(ctx, lease) {
+	if leftCompletion && (ending == nil || failureExcused) && !endedItself(ctx, lease) {
 		done, err := files.outcome(client.Done{}, ending)
-		done, err = files.store(ctx, done, err, err != nil)
+		failed := err != nil
+		done, err = files.store(ctx, done, err, failed)
 		return a.finishStored(ctx, f, lease, done, err)
 	}
-	// In these cases, run stores no result. files.store then only deals with the files that the command has left. It returns
-	// another error than failure if it has something to say about them.
+	// If the command did not end well, or has to complete the item itself, run stores no result. files.store then only deals with
+	// the files that the command has left. It returns failure unchanged, unless it has something to say about those files.
 	if ending != nil || c.settlesItself(ctx, f) {
 		failure := cmp.Or[error](ending, &job.UnfinishedError{})
 		_, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure))
@@ -318,7 +320,8 @@ func (a *app) finishWell(ctx context.Context, f *runFlags, files jobFiles) (err 
 			return a.finishWith(f, lease, done, nil, err)
 		}
 	}
-	done, err = files.store(ctx, done, nil, false)
+	const failed = false
+	done, err = files.store(ctx, done, nil, failed)
 	return a.finishStored(ctx, f, lease, done, err)
 }
 
@@ -357,8 +360,8 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	return a.finishWith(f, lease, client.Done{}, failure, nil)
 }
 
-// finishWith ends the lease with the child's result or its failure, and says what became of the item. unread is the
-// error of reading the file of --result, if any.
+// finishWith ends the lease with the command's result, or with its failure if that is not nil, and says what became of the item.
+// unread is the error of reading the file of --result, if any.
 func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, failure, unread error) error {
 	advice := nextstep.AfterLargeResult(a.g.Board, lease.Key())
 	fate := job.Fate(failure)
@@ -377,7 +380,7 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, withKind(failure), pause)
 	endedByRun := r != nil
-	// A postponement by run itself is not the command's, and is reported below.
+	// overruled takes any postponement for the command's doing. So its text is dropped if run itself has postponed the item.
 	postponedByRun := endedByRun && outcome == client.AttemptPostponed
 	overruled := a.overruled(ctx, f, lease, outcome, fate)
 	if overruled != nil && !postponedByRun {

@@ -114,7 +114,9 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		return err
 	}
 	var output []byte
-	ran, stopNotice := false, func() bool { return false }
+	ran := false // stays false if the board already has the step's output
+	// If the command runs, the function below replaces these two with the real clean-ups.
+	stopNotice := func() bool { return false }
 	dropPending := func() {}
 	ctx = steps.WithAttempt(ctx, a.attemptOfStep(held))
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
@@ -154,15 +156,17 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	}
 	if !ran {
 		countFileOf(held.Ref()).NoteSkippedStep()
-	}
-	// The mark says that the skipped command had read all of its standard input.
-	if !ran && bytes.HasSuffix(value, []byte(usedInputMark)) {
-		if err := a.discardInput(ctx, name); err != nil {
-			return err
+		// If the command read all of its standard input when it ran, skipping it must use up the input too.
+		if bytes.HasSuffix(value, []byte(usedInputMark)) {
+			if err := a.discardInput(ctx, name); err != nil {
+				return err
+			}
 		}
 	}
+	// A JSON string is printed without its quotes. A program may have stored other JSON. Unmarshal then leaves text alone, so
+	// that JSON is printed as it is.
 	text := string(value) + "\n"
-	_ = json.Unmarshal(value, &text) // a program may have stored any JSON, which is printed as it is
+	_ = json.Unmarshal(value, &text)
 	_, err = fmt.Fprint(a.console.Stdout, text)
 	return err
 }
@@ -193,7 +197,8 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	hadInput := a.hasInputLeft()
 	cmd := program.Command(argv...)
 	cmd.Env = append(cmd.Environ(), posts.StepVariable+"="+name)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = a.console.Stdin, &out, a.console.Stderr, 2*time.Second
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.console.Stdin, &out, a.console.Stderr
+	cmd.WaitDelay = 2 * time.Second
 	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
 	exit, failed := errors.AsType[*job.ExitError](err)
 	switch {
@@ -242,13 +247,15 @@ raftboard steps claims/half`,
 			if err != nil {
 				return err
 			}
-			all, q := &wirepb.StepsAnswer{}, &wirepb.StepsQuery{Key: args[0], WithoutValues: !a.console.Out.Machine()}
+			all := &wirepb.StepsAnswer{}
+			q := &wirepb.StepsQuery{Key: args[0], WithoutValues: !a.console.Out.Machine()}
 			for more := true; more; more = q.After != "" {
 				page, _, err := b.Steps(ctx, q, a.remote.Reading())
 				if err != nil {
 					return cli.Refused(err)
 				}
-				all.Steps, q.After = append(all.Steps, page.Steps...), page.Next
+				all.Steps = append(all.Steps, page.Steps...)
+				q.After = page.Next
 			}
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
 			rows := asOneRow(all.Steps, "__langgraph__/", "(checkpoints of LangGraph)")
@@ -273,9 +280,13 @@ raftboard steps claims/half`,
 func asOneRow(rows []*wirepb.StepRow, prefix, label string) (shown []*wirepb.StepRow) {
 	sum := &wirepb.StepRow{}
 	for _, row := range rows {
-		if s := row.Step; !strings.HasPrefix(s.Name, prefix) {
+		s := row.Step
+		if !strings.HasPrefix(s.Name, prefix) {
 			shown = append(shown, row)
-		} else if sum.Bytes += row.Bytes; s.WallMs >= sum.Step.GetWallMs() {
+			continue
+		}
+		sum.Bytes += row.Bytes
+		if s.WallMs >= sum.Step.GetWallMs() {
 			sum.Step = &boardpb.JobStep{Name: label, Author: s.Author, Generation: s.Generation, WallMs: s.WallMs}
 		}
 	}

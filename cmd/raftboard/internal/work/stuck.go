@@ -31,7 +31,8 @@ func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string 
 		if same >= 0 && d.folder != nil {
 			keys[same] += ", " + item.GetKey()
 		} else {
-			reasons, keys = append(reasons, reason), append(keys, item.GetKey())
+			reasons = append(reasons, reason)
+			keys = append(keys, item.GetKey())
 		}
 	}
 	var list strings.Builder
@@ -50,21 +51,9 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	var hints []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
-		// The hint needs a pattern that lists all the parked items. The worker's own pattern will not do if one of them is a
-		// prerequisite from another queue. The hint then has that item's key if it is the only one, and otherwise a
-		// placeholder.
-		pattern := e.Pattern
-		if slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) }) {
-			pattern = "PATTERN"
-			if len(parked) == 1 && e.Parked == 0 {
-				pattern = parked[0]
-			}
-		}
-		retry := pattern
-		if len(parked) == 1 && e.Parked <= 1 {
-			retry = parked[0]
-		}
-		hints = append(hints, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", retry, pattern))
+		toRetry, toList := parkedHintTargets(e, parked)
+		hints = append(hints, a.console.Hint(
+			"fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", toRetry, toList))
 	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
 		key := "KEY" // not the worker's pattern, which would also match items that are meant to stay cancelled
@@ -89,4 +78,23 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		hints = append(hints, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
 	}
 	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(hints, "; "), Msg: strings.Join(lines, "\n")}
+}
+
+// parkedHintTargets returns the key or pattern with which to retry the parked items, and the one with which to list them. parked has
+// the keys of the parked items among e.Causes, which may be prerequisites from another queue. e.Parked counts only the parked items
+// of the worker's own queue.
+func parkedHintTargets(e *client.StuckError, parked []string) (toRetry, toList string) {
+	someAreElsewhere := slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) })
+	switch {
+	case !someAreElsewhere:
+		toList = e.Pattern
+	case len(parked) == 1 && e.Parked == 0:
+		toList = parked[0]
+	default:
+		toList = "PATTERN" // no known pattern matches them all, so the user must fill one in
+	}
+	if len(parked) == 1 && e.Parked <= 1 {
+		return parked[0], toList
+	}
+	return toList, toList
 }

@@ -40,11 +40,11 @@ const eraseLine = "\r\x1b[K"
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
-	retriesFor bool          // --retry-for is set; without it, a failed item may wait for longer than its pause
+	retriesFor bool          // --retry-for is set; only then is a failure's pause printed, because otherwise the item may wait longer
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
 	postponed  *rate.Limiter // limits the lines about postponements and waits, which may go on all night
 
-	folder *repeats.Folder // folds repeated failures; nil if every attempt is shown. It prints, so call it without mu
+	folder *repeats.Folder // folds repeated failures; nil if every attempt is shown. It prints, so do not hold mu when calling it
 	jobs   sync.Map        // the *repeats.Job of each running attempt, by attemptID
 
 	mu        sync.Mutex
@@ -252,17 +252,17 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	if d.explained == nil {
 		d.explained = map[string]bool{}
 	}
-	paused := map[string]bool{}
+	isStop := map[string]bool{} // tells for each present reason whether it is a stopped queue
 	once := func(reason, text string) {
 		if _, said := d.explained[reason]; !said {
-			d.explained[reason] = paused[reason]
+			d.explained[reason] = isStop[reason]
 			d.draw(render.Safe(text)+"\n", d.status)
 		}
 	}
 	for _, row := range p.Queue.GetRules() {
 		rule, cause := row.GetRule(), row.GetHoldsBack()
 		text := "waiting: " + cli.HeldBackText(cause, rule.GetPattern())
-		paused[text] = rule.Stops()
+		isStop[text] = rule.Stops()
 		for _, s := range rule.GetBudgets() {
 			if s.Unreported > 0 {
 				once(rule.Pattern+" "+s.Budget.Name, "warning: "+budgettext.Unreported(s)+", and the budget of "+rule.Pattern+" does not limit such jobs")
@@ -278,7 +278,8 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 			once(text, text+d.a.console.Hint("; {queue-list} shows it"))
 		}
 	}
-	maps.DeleteFunc(d.explained, func(reason string, wasPause bool) bool { return wasPause && !paused[reason] })
+	// Forget the stops that have ended, so that the next stop of the same queue is announced again.
+	maps.DeleteFunc(d.explained, func(reason string, wasStop bool) bool { return wasStop && !isStop[reason] })
 	// Owed counts the items that triggers have yet to post, because the board is full.
 	if p.Queue.GetOwed() > 0 && p.Running+p.Queue.GetCounts().GetReady() == 0 {
 		once("owed", "waiting: "+d.a.console.OwedText(p.Queue))
@@ -330,7 +331,8 @@ func (d *workDisplay) finish(err error) error {
 	var stuck *client.StuckError
 	switch {
 	case errors.As(err, &stuck):
-		outcome, err = "stuck", d.a.explainStuck(stuck, d.listCauses(stuck, parkedShown))
+		outcome = "stuck"
+		err = d.a.explainStuck(stuck, d.listCauses(stuck, parkedShown))
 	case errors.Is(err, context.Canceled):
 		outcome = "interrupted"
 	// Here the summary goes to stderr. Standard output is left to the error, so that a program finds only one document
@@ -349,19 +351,26 @@ func (d *workDisplay) finish(err error) error {
 		}
 		return cli.Refused(err)
 	}
-	o := render.Obj("outcome", outcome, "done", p.Done, "failed", p.Failed, "given_back", p.GivenBack, "lost", p.Lost,
-		"elapsed_ms", p.Elapsed.Milliseconds(), "per_second", math.Round(donePerSecond(p)*1e4)/1e4)
-	var steering jsonform.Object
-	steering.AddSet("postponed", p.Postponed)
-	steering.AddSet("waited", p.Waiting)
-	steering.AddSet("cancelled_attempts", p.Cancelled)
-	steering.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
-	steering.AddSet("for_others", p.Queue.GetForOthers())
-	steering = append(steering, jsonform.Stranded(p.Queue)...)
-	steering.AddSet("open", p.Queue.GetOpen())
 	if d.untilEmpty {
 		d.a.console.NoteStillToPost(p.Queue)
-		steering = append(steering, jsonform.StillToPost(p.Queue)...)
+	}
+	return errors.Join(err, d.a.console.Out.Print(render.View{Object: d.summaryObject(outcome, p), Text: text}))
+}
+
+// summaryObject is the worker's final summary in the form for programs.
+func (d *workDisplay) summaryObject(outcome string, p client.WorkProgress) render.Object {
+	o := render.Obj("outcome", outcome, "done", p.Done, "failed", p.Failed, "given_back", p.GivenBack, "lost", p.Lost,
+		"elapsed_ms", p.Elapsed.Milliseconds(), "per_second", math.Round(donePerSecond(p)*1e4)/1e4)
+	var optional jsonform.Object // members that not every summary has
+	optional.AddSet("postponed", p.Postponed)
+	optional.AddSet("waited", p.Waiting)
+	optional.AddSet("cancelled_attempts", p.Cancelled)
+	optional.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
+	optional.AddSet("for_others", p.Queue.GetForOthers())
+	optional = append(optional, jsonform.Stranded(p.Queue)...)
+	optional.AddSet("open", p.Queue.GetOpen())
+	if d.untilEmpty {
+		optional = append(optional, jsonform.StillToPost(p.Queue)...)
 	}
 	if p.Queue != nil {
 		parked := []render.Object{}
@@ -374,5 +383,5 @@ func (d *workDisplay) finish(err error) error {
 		}
 		o = append(o, render.Obj("left", p.Left(), "parked", p.Queue.GetCounts().GetParked(), "stuck", p.Queue.GetStuck(), "first_parked", parked)...)
 	}
-	return errors.Join(err, d.a.console.Out.Print(render.View{Object: append(o, render.From(steering)...), Text: text}))
+	return append(o, render.From(optional)...)
 }
