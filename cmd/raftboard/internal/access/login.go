@@ -21,7 +21,6 @@ import (
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/login/invite"
 	"raftboard/internal/login/profile"
-	"raftboard/node"
 )
 
 func (a *app) loginCommand() *cobra.Command {
@@ -108,10 +107,6 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 	remark, err := a.nameProfile(&p)
 	if err != nil {
 		return err
-	}
-	// Agents and running workers refuse a profile whose cluster ID has changed, so it keeps the ID from before a recovery.
-	if old, err := a.store.Read(p.Name); err == nil && sameLogin(old, p) {
-		p.ClusterID = old.ClusterID
 	}
 	if p, err = a.store.Save(p, bundle, login.Token); err == nil {
 		err = a.store.Use(p.Name)
@@ -225,12 +220,8 @@ func (a *app) otherLoginIn(name string, p profile.Profile) string {
 	return describe(old)
 }
 
-// sameLogin tells whether a new login is for the principal and the cluster of an old profile. A recovery gives a cluster a new
-// ID. The recovered cluster must also have one of the profile's addresses, or it could be a copy that runs beside the original.
-func sameLogin(old, fresh profile.Profile) bool {
-	sharesAddress := slices.ContainsFunc(fresh.Endpoints, func(addr string) bool { return slices.Contains(old.Endpoints, addr) })
-	wasRecovered := sharesAddress && node.Replaces(fresh.ClusterID, old.ClusterID)
-	return old.Principal == fresh.Principal && (old.ClusterID == fresh.ClusterID || wasRecovered)
+func sameLogin(one, other profile.Profile) bool {
+	return one.ClusterID == other.ClusterID && one.Principal == other.Principal
 }
 
 // renewed returns the name of a saved profile with the same cluster and principal as p, or "". It prefers the current profile.
