@@ -137,3 +137,19 @@ func TestATriggeredItemKeepsItsWarningWhenTheMiddleOfItsChainIsRemoved(t *testin
 		t.Errorf("the attempt was told of %q, want %q", told, review)
 	}
 }
+
+func TestATriggeredItemLosesTheWarningOfANeedThatIsEditedAway(t *testing.T) {
+	r := gradedPipeline(t)
+	reportWithoutItsPart(r)
+	r.must("enqueue claims/ask/1 1")
+	r.finishNext("claims/ask/*")
+	r.must(`op edit_items {items {pattern: "claims/grade/*"} needs {keys: "claims/report"}}`)
+	grant := r.must("claim_next claims/grade/*")
+	if told := grant.InputNotes.GetGaps().GetDoubtfulSource(); told != "claims/report" {
+		t.Fatalf("the first attempt was told of %q", told)
+	}
+	r.must("release %s gen=%d", grant.Key, grant.Generation)
+
+	r.must(`op edit_items {items {pattern: "claims/grade/*"} needs {}}`)
+	r.finishWarnedOf(grant.Key, "")
+}

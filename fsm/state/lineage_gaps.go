@@ -13,7 +13,8 @@ import (
 // are missing: a source was removed, or is parked, or is outdated because it was made from a result that a retry has sent back.
 // These are the item's gaps. Each grant of the item records them, so that the worker is told. A grant also records the first
 // source whose result has a warning, which is called a doubtful source. The item's own result then gets a warning too, so a
-// warning passes down a chain of items. The next grant looks at the sources afresh.
+// warning passes down a chain of items. The next grant looks at the sources afresh, but keeps a warning that came through a
+// trigger.
 
 // noteGaps stores in an item that is being granted what its input lacks.
 func (x *Txn) noteGaps(l *boardpb.Lease) {

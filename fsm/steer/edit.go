@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // editor runs one step of an edit: as much of the command as fits into one commit.
@@ -97,12 +98,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if op.DelayMs != nil && next.Pending() && !e.keepsTimeOf(l) {
 		board.DelayItem(x, next, *op.DelayMs)
 	}
-	if op.Needs != nil {
-		x.ReplaceNeeds(next, op.Needs.Keys)
-	}
-	if op.After != nil {
-		next.After = op.After.Keys
-	}
+	e.replacePrerequisites(next)
 	if op.Assignee != nil {
 		next.Assignee = *op.Assignee
 	}
@@ -111,6 +107,21 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_EDIT, Surface: boardpb.Surface_SURFACE_LEASE, Key: l.Key, Generation: l.Generation,
 		To: op.GetAssignee(), Reason: board.Because(strings.Join(e.fields(), ", "), op.Reason)})
 	return true, nil
+}
+
+// replacePrerequisites gives the copy of an item its new lists, Needs and After.
+func (e editor) replacePrerequisites(l *boardpb.Lease) {
+	hadDoubtfulCause := lineage.CauseIsDoubtful(l)
+	if e.op.Needs != nil {
+		e.x.ReplaceNeeds(l, e.op.Needs.Keys)
+	}
+	if e.op.After != nil {
+		l.After = e.op.After.Keys
+	}
+	// The warning of a removed prerequisite must go too. It would otherwise pass for the warning of a trigger, which stays.
+	if !hadDoubtfulCause && lineage.CauseIsDoubtful(l) {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.DoubtfulSource = "" })
+	}
 }
 
 // growth is how many more bytes an item counts for with its new lists of prerequisites, Needs and After.

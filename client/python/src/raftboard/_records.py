@@ -260,7 +260,7 @@ class InputGaps(Record):
     parked: int = 0
     feeders: int = 0  # Unfinished items whose completion will make triggers add to the input.
     outdated_by: str = ""  # A source whose result was discarded by a retry, or was made from a discarded result.
-    doubtful_source: str = ""  # The first key or pattern in `needs` or `after` whose result had a warning.
+    doubtful_source: str = ""  # The first source whose result had a warning: a triggering item, `needs` or `after`.
 
 
 def gaps_in(members: Object) -> InputGaps | None:
