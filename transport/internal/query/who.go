@@ -36,16 +36,19 @@ func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.W
 // A readerOfAll says how one name reads the messages that are sent to all.
 type readerOfAll struct {
 	isWorker bool   // its jobs get those messages, and nobody marks them as read under the name
-	loop     string // the oldest of its active loops (sessions), or "" if it has none
+	loop     string // the oldest of its living loops (sessions), or else the last one that has ended
 }
 
 func readersOf(b *state.Board) map[string]readerOfAll {
 	readers := map[string]readerOfAll{}
 	b.LatestLoops(func(l *boardpb.Loop) {
-		r := readers[l.Principal]
+		// A name's living loops come first. Its ended loop counts only if it has no others.
+		r, hasLivingLoop := readers[l.Principal]
+		if hasLivingLoop && l.State == boardpb.LoopState_LOOP_STATE_ENDED {
+			return
+		}
 		r.isWorker = r.isWorker || l.Process.GetWorkerId() != ""
-		isOldest := r.loop == "" || l.OpenedWallMs < b.Loop(r.loop).GetOpenedWallMs()
-		if isOldest && l.State == boardpb.LoopState_LOOP_STATE_ACTIVE {
+		if r.loop == "" || l.OpenedWallMs < b.Loop(r.loop).GetOpenedWallMs() {
 			r.loop = l.Id
 		}
 		readers[l.Principal] = r
