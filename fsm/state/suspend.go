@@ -195,10 +195,10 @@ func (x *Txn) dropsWaitsOf(key string, generation uint64) bool {
 // those that this commit has no time for.
 func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	room := x.newAllowance()
-	isSpent := func(generation uint64) bool { return generation <= f.Made.GetGeneration() }
+	isOldGeneration := func(generation uint64) bool { return generation <= f.Made.GetGeneration() }
 	// First drop the records of awaited items, both staged and stored, and then the waits themselves.
 	for _, ch := range awaitedTable.staged(x).list {
-		if ch.v.GetKey() == f.Key && isSpent(ch.v.Generation) {
+		if ch.v.GetKey() == f.Key && isOldGeneration(ch.v.Generation) {
 			x.storeAwaited(ch.key, nil)
 		}
 	}
@@ -208,7 +208,7 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 		if a.Key != f.Key {
 			return false
 		}
-		if !isSpent(a.Generation) {
+		if !isOldGeneration(a.Generation) {
 			return true
 		}
 		if x.isOfOpenQuestion(a) && !x.settling {
@@ -228,7 +228,7 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	})
 	jobWaitTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.JobWait]) bool {
 		w := r.newest()
-		if w.Key == f.Key && isSpent(w.Generation) && room.take() {
+		if w.Key == f.Key && isOldGeneration(w.Generation) && room.take() {
 			x.storeJobWait(id, nil)
 		}
 		return w.Key == f.Key && !room.isUsedUp

@@ -97,8 +97,8 @@ func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
 	return rows, more
 }
 
-// Unread counts the messages after a name's read position. It leaves out the messages that were sent to everybody, because nobody
-// reads those under a worker's name.
+// Unread counts the messages after a name's read position. It leaves out the messages that were sent to everybody. The name may
+// be a worker's, and a worker never marks those as read, so its count would never fall.
 func Unread(b *state.Board, name string) (n uint32) {
 	InboxQuery{Name: name}.Each(b, func(p *boardpb.Posted) bool {
 		if !p.Message.ToAll {

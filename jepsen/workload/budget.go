@@ -69,8 +69,8 @@ func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 
 func (p *process) isPaid() bool { return p.lane != nil && p.lane.paid }
 
-// spend is the part of a job that costs money. It returns the total to report once more after the attempt has ended. Most jobs
-// over gRPC pay in steps. Some of the green team's jobs, and all jobs over HTTP, report a total instead.
+// spend is the part of a job that costs money. It returns a total that the caller reports after the attempt has ended, to
+// test late reports. Jobs over HTTP report a total. So do the green team's jobs, unless they crash or resume. The others pay in steps.
 func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
 	crashesOrResumes := p.crashes || len(lease.Previous()) > 0
 	wantsSteps := crashesOrResumes || !strings.Contains(lease.Key(), "/green/")

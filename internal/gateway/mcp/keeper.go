@@ -86,10 +86,9 @@ func (k *keeper) Finished(key string, generation uint64) {
 	}
 }
 
-// called notes that the agent has called a tool. If the agent has no live loop, the next keepalive
-// finds or opens one, so that others see the agent, and so that the leases which a shared loop had
-// before this process are renewed. We do not do this at start-up, because hosts also start bridges that no
-// agent uses.
+// called notes that the agent has called a tool. If the agent has no live loop, the next keepalive finds or opens one. Others then
+// see the agent, and a shared loop's earlier leases are renewed. We do not do this at start-up, because hosts also start
+// bridges that no agent uses.
 func (k *keeper) called() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -107,5 +107,6 @@ func EnableEscapes(console *os.File) {
 	}
 }
 
-// ReadNow finds every pipe empty, because the pipes of Windows block.
+// ReadNow should read from a pipe without waiting, but the pipes of Windows always block. So it reads nothing, and returns -1,
+// which means that the pipe is empty for now.
 func ReadNow(uintptr, []byte) int { return -1 }
