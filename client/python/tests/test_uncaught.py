@@ -1,11 +1,13 @@
 """What becomes of the item if a program of `raftboard work` dies of an exception."""
 
+import shlex
 import subprocess
 import sys
 
 import pytest
 
 RAISE = "raise raftboard.Permanent('bad page')"
+WORK = "work", "claims/a", "--until-empty", "--max-attempts=2"
 PARKING = {
     "no client": RAISE,
     "a client": f"with raftboard.connect(): {RAISE}",
@@ -13,21 +15,35 @@ PARKING = {
     "an adopted lease": f"with raftboard.connect() as board, board.adopt(): {RAISE}",
     "a board that is not strict": f"with raftboard.Board() as board, board.adopt(): {RAISE}",
 }
+unix_only = pytest.mark.skipif(sys.platform == "win32", reason="it needs the tools of Unix")
+
+
+def program(code):
+    return sys.executable, "-c", f"import asyncio, os, raftboard\n{code}"
 
 
 @pytest.fixture
-def run_job(strict, node, options, python_environment):
-    """Run code as the job of one item with two attempts. Return the parked item and the worker's standard error."""
+def run_command(strict, node, options, python_environment):
+    """Post one item, and run `raftboard` with these arguments. Return the item and the standard error."""
 
-    def run(code):
+    def run(verb, *arguments):
         strict.post("claims/a", 1)
-        flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=2"
-        job = sys.executable, "-c", f"import asyncio, os, raftboard\n{code}"
-        command = node.binary, "work", "claims/a", *flags, "--", *job
+        command = node.binary, verb, f"--endpoints={node.grpc[0]}", "-b", options["board"], *arguments
         worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, timeout=120)
         (item,) = strict.results("claims/a", unfinished=True)
-        assert item.status == "parked"
         return item, worker.stderr.decode()
+
+    return run
+
+
+@pytest.fixture
+def run_job(run_command):
+    """Run code as the job of one item with two attempts. Return the parked item and the worker's standard error."""
+
+    def run(code, *flags):
+        item, stderr = run_command(*WORK, *flags, "--", *program(code))
+        assert item.status == "parked"
+        return item, stderr
 
     return run
 
@@ -36,9 +52,52 @@ def run_job(strict, node, options, python_environment):
 def test_permanent_parks_the_item_at_once(run_job, kind):
     item, stderr = run_job(PARKING[kind])
     assert item.attempts == 1 and "Permanent: bad page" in item.reason
-    assert "not parked" not in stderr
+    assert "RAFTBOARD_OUT" not in item.reason
     if "adopt" not in PARKING[kind]:
         assert stderr.count("Traceback") == 1
+
+
+@pytest.mark.parametrize("flags", [(), ("--require-finish",)])
+def test_run_parks_the_item_too(run_command, flags):
+    item, _ = run_command("run", "--claim=claims/a", *flags, "--", *program(RAISE))
+    assert item.status == "parked"
+
+
+@unix_only
+def test_a_job_that_recovers_keeps_its_result(run_command):
+    item, _ = run_command(*WORK, "--", "sh", "-c", '"$@" || echo 7', "sh", *program(RAISE))
+    assert (item.status, item.result) == ("done", 7)
+
+
+@pytest.fixture
+def repository(tmp_path, monkeypatch):
+    """Change into a Git repository that has a commit on the branch `agents`."""
+    monkeypatch.chdir(tmp_path)
+    for command in (
+        "init -b main",
+        "config user.name Ada",
+        "config user.email ada@example.com",
+        "commit --allow-empty -m first",
+        "branch agents",
+    ):
+        subprocess.run(["git", *command.split()], check=True, capture_output=True)
+
+
+@unix_only
+def test_permanent_parks_the_item_under_git(run_job, repository):
+    item, _ = run_job(RAISE, "--git=agents")
+    assert item.attempts == 1 and "Permanent: bad page" in item.reason
+
+
+@unix_only
+def test_a_setup_that_recovers_does_not_park_the_item(run_job, repository):
+    item, _ = run_job("raise ValueError", "--git=agents", f"--setup={shlex.join(program(RAISE))} || true")
+    assert item.attempts == 2
+
+
+def test_a_batch_uses_all_attempts(run_job):
+    item, _ = run_job(RAISE, "--batch=2")
+    assert item.attempts == 2
 
 
 def test_the_reason_hides_secrets(run_job, python_environment):
@@ -52,14 +111,14 @@ def test_another_exception_uses_all_attempts(run_job):
     assert item.attempts == 2
 
 
-def test_a_program_without_a_url_says_how_to_park(run_job):
-    item, stderr = run_job(f"del os.environ['RAFTBOARD_URL']\n{RAISE}")
-    assert item.attempts == 2 and "raftboard fail --park" in stderr
+def test_parking_needs_no_url(run_job):
+    item, _ = run_job(f"del os.environ['RAFTBOARD_URL']\n{RAISE}")
+    assert item.attempts == 1
 
 
 def test_a_key_that_only_serves_as_a_lock_is_not_parked(strict, node, options, python_environment):
     flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--claim=claims/lock"
-    command = node.binary, "run", *flags, "--", sys.executable, "-c", f"import raftboard\n{RAISE}"
+    command = node.binary, "run", *flags, "--", *program(RAISE)
     assert subprocess.run(command, env=python_environment, check=False, timeout=120).returncode == 1
     with strict.claim("claims/lock") as lease:
         assert lease.generation == 2

@@ -3,10 +3,10 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { setting } from "./access.js";
-import { Permanent, Suspended } from "./errors.js";
+import { failedWaitOf, Permanent, Suspended } from "./errors.js";
+import { Journal, Reporter } from "./journal.js";
 import { Lease } from "./lease.js";
 import type { Session } from "./session.js";
-import { parkAndExit } from "./uncaught.js";
 import { hasFiles } from "./uploads.js";
 import { Waits } from "./waits.js";
 
@@ -31,9 +31,9 @@ function create(session: Session): Waits {
     if (!thrown.has(error) || hasHandler) return;
     if (error instanceof Suspended) process.exit(0);
     if (!(error instanceof Permanent)) return;
+    process.on("uncaughtException", (later) => later === error || console.error(later));
     created.end(error);
-    console.error(String(error));
-    void parkAndExit(error, session);
+    void parkAndExit(lease, error);
   };
   const created = new Waits({
     lease,
@@ -41,8 +41,7 @@ function create(session: Session): Waits {
     warn: session.warn,
     complain: (message) => session.warnSeldom(message, message),
     onThrow: (error) => {
-      // This listener goes before that of uncaught.ts, which knows neither the waits nor the client that they use.
-      if (!thrown.size) process.prependListener("uncaughtExceptionMonitor", onUncaught);
+      if (!thrown.size) process.on("uncaughtExceptionMonitor", onUncaught);
       thrown.add(error);
     },
     interrupt: (error) =>
@@ -54,6 +53,17 @@ function create(session: Session): Waits {
     if (!status && !created.ending) created.warnOfUnreadAnswers();
   });
   return created;
+}
+
+async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
+  const { session, grant } = lease;
+  console.error(String(error));
+  // A job that runs a batch has no single lease to fail. Its worker fails the items, with the last line of output as the reason.
+  if (!grant.lease) process.exit(1);
+  const reason = new Journal(grant.lease, new Reporter(session)).line(String(error));
+  const body = { park: true, reason, failed_wait: failedWaitOf(error) };
+  await lease.send("POST", "fail", { body }).catch((cause) => session.warn(`the item was not parked: ${cause}`));
+  process.exit(1);
 }
 
 /** Says why the job must not wait now, if there is a reason. */

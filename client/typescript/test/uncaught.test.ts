@@ -7,15 +7,14 @@ const node = await startNode();
 const THROW = 'throw new Permanent("bad page")';
 const program = (code: string) => ["node", "--input-type=module", "-e", `import { connect, Permanent } from "raftboard"; ${code}`];
 
-/** Runs the code as the job of one item with two attempts, and returns that item and the worker's standard error. */
-async function runJob(code: string) {
+/** Runs the code as the job of one item with two attempts, and returns that item. */
+async function runJob(code: string, wrapper: string[] = []) {
   const { board, options } = await freshBoard(node);
   await board.post("claims/a", 1);
   const flags = [`--endpoints=${node.grpc}`, `--board=${options.board}`, "--until-empty", "--max-attempts=2"];
-  const { stderr } = await execute(process.env.TEST_BINARY as string, ["work", "claims/a", ...flags, "--", ...program(code)]).catch(
-    (error) => error,
-  );
-  return { item: await stateOf(board, "claims/a"), stderr };
+  const command = ["work", "claims/a", ...flags, "--", ...wrapper, ...program(code)];
+  await execute(process.env.TEST_BINARY as string, command).catch((error) => error);
+  return stateOf(board, "claims/a");
 }
 
 const PARKING = {
@@ -27,24 +26,22 @@ const PARKING = {
 describe("an uncaught error under raftboard work", { concurrency: true }, () => {
   for (const [how, code] of Object.entries(PARKING)) {
     test(`parks the item at once if it is Permanent, ${how}`, async () => {
-      const { item, stderr } = await runJob(code);
+      const item = await runJob(code);
       assert.deepEqual([item.status, item.attempts], ["parked", 1]);
       assert.match(item.reason, /Permanent: bad page/);
-      assert.doesNotMatch(stderr, /not parked/);
     });
   }
 
   test("uses all attempts if it is another error", async () => {
-    assert.equal((await runJob('throw new Error("try again")')).item.attempts, 2);
+    assert.equal((await runJob('throw new Error("try again")')).attempts, 2);
   });
 
   test("is left to the program's own handler", async () => {
-    assert.equal((await runJob(`process.on("uncaughtException", () => console.log(1)); ${THROW}`)).item.status, "done");
+    assert.equal((await runJob(`process.on("uncaughtException", () => console.log(1)); ${THROW}`)).status, "done");
   });
 
-  test("is no success if other code exits before the item is parked", async () => {
-    const { item } = await runJob(`setImmediate(() => { setImmediate(() => process.exit(0)); ${THROW} })`);
-    assert.equal(item.status, "parked");
+  test("does not park the item if the job recovers", async () => {
+    assert.equal((await runJob(THROW, ["sh", "-c", '"$@" || echo 7', "sh"])).status, "done");
   });
 
   test("does not park a key that only serves as a lock", async () => {
@@ -54,9 +51,7 @@ describe("an uncaught error under raftboard work", { concurrency: true }, () => 
     await raftboard(...run, "true");
   });
 
-  test("says how to park if the program has no URL", async () => {
-    const { item, stderr } = await runJob(`delete process.env.RAFTBOARD_URL; ${THROW}`);
-    assert.equal(item.attempts, 2);
-    assert.match(stderr, /raftboard fail --park/);
+  test("parks the item even if the program has no URL", async () => {
+    assert.equal((await runJob(`delete process.env.RAFTBOARD_URL; ${THROW}`)).attempts, 1);
   });
 });

@@ -144,7 +144,7 @@ __all__ = [
     "connect_async",
 ]
 
-_uncaught.park_on_uncaught_permanent()
+_uncaught.mark_uncaught_permanent()
 
 if not _typing.TYPE_CHECKING:  # A type checker that saw this function would accept every name.
 

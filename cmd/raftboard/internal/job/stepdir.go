@@ -25,6 +25,9 @@ const (
 	stepNames    = "steps-names"    // has a file of events for each step's name
 	stepWarnings = "steps-warnings" // has a line for each warning that the worker is to show
 	stepsStopped = "steps-stopped"  // exists once the command has failed
+
+	// The Python and TypeScript clients create this empty file when a process of the command dies of an uncaught Permanent error.
+	diedOfPermanent = "died-of-permanent"
 )
 
 // StepDirOf returns the StepDir of a command, given its $RAFTBOARD_IN. It returns NoDir unless a worker has made that directory.
@@ -42,6 +45,17 @@ func (d StepDir) path(names ...string) string {
 // Warn leaves a warning for the worker, whose user may not see the command's standard error.
 func (d StepDir) Warn(text string) error {
 	return appendToFile(d.path(stepWarnings), []byte(strings.ReplaceAll(text, "\n", " ")+"\n"))
+}
+
+// DiedOfPermanent tells whether a process of the command has died of an uncaught Permanent error. The command may have gone on.
+func (d StepDir) DiedOfPermanent() bool {
+	_, err := os.Lstat(d.path(diedOfPermanent))
+	return d != NoDir && err == nil
+}
+
+// ForgetPermanent makes DiedOfPermanent false again.
+func (d StepDir) ForgetPermanent() {
+	_ = os.Remove(d.path(diedOfPermanent)) // the file is seldom there
 }
 
 // Finish is called by the worker once the command has ended, with the command's error. After a failure it lets the

@@ -76,6 +76,24 @@ func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	return done, ending
 }
 
+// afterPermanent returns an error that parks the item if the command has exited with a failure, and one of its processes has died of
+// an uncaught Permanent error. Otherwise it returns ending. The process cannot park the item itself, because it does not know whether
+// the command will recover, as "python first.py || python fallback.py" does.
+func (f jobFiles) afterPermanent(ctx context.Context, ending error) error {
+	exit, exited := errors.AsType[*job.ExitError](ending)
+	if !exited || exit.Crashed() || !job.StepDirOf(f.in).DiedOfPermanent() {
+		return ending
+	}
+	ctx, stop := withLease(ctx, f.lease)
+	defer stop()
+	// A key that only serves as a lock must stay free for others. If this read fails, the failure is an ordinary one.
+	item, _, _ := f.lease.Loop().Board().Get(ctx, f.lease.Key(), client.ReadOptions{})
+	if !item.GetLease().GetPosted() {
+		return ending
+	}
+	return client.Permanent(ending)
+}
+
 // commandFailed tells whether the error with which a command has ended is the command's own fault.
 func commandFailed(ending error) bool {
 	_, exited := errors.AsType[*job.ExitError](ending)

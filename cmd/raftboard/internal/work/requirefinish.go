@@ -98,12 +98,13 @@ func afterCompletion(ending error) error {
 
 // requireFinish ends "run --require-finish" after the command has exited. It fails the attempt unless the command has ended
 // it itself. exit is nil if the command's status was 0.
-func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease, exit *job.ExitError) error {
+func (a *app) requireFinish(ctx context.Context, f *runFlags, files jobFiles, exit *job.ExitError) error {
+	held := files.lease
 	ended, itself := held.EndedElsewhere(ctx)
 	if !itself {
 		var failure error = &job.UnfinishedError{}
 		if exit != nil {
-			failure = exit
+			failure = files.afterPermanent(ctx, exit)
 		}
 		if err := a.finish(f, held, failure); err != nil {
 			return err

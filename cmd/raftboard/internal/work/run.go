@@ -280,7 +280,7 @@ func (a *app) finishByEnding(ctx context.Context, f *runFlags, c endedChild) err
 	case afterWait(ending) != nil: // step --wait-for or --sleep has ended the command, and has printed why
 		return cmp.Or[error](a.finish(f, lease, afterWait(ending)), &exitcode.Silent{Status: exitcode.State})
 	case exited && c.settlesItself(ctx, f):
-		return a.requireFinish(ctx, f, lease, exit)
+		return a.requireFinish(ctx, f, c.files, exit)
 	case ending == nil:
 		if lost := c.relay.Unwritten(); lost != nil {
 			return errors.Join(lost, a.finish(f, lease, lost))
@@ -292,7 +292,7 @@ func (a *app) finishByEnding(ctx context.Context, f *runFlags, c endedChild) err
 		a.releaseInterrupted(f, lease, ending)
 		return ctx.Err()
 	case exitedBadly:
-		if err := a.finish(f, lease, afterRefusedChild(c.files.in, exit)); err != nil {
+		if err := a.finish(f, lease, c.files.afterPermanent(ctx, afterRefusedChild(c.files.in, exit))); err != nil {
 			return err
 		}
 		return &exitcode.Silent{Status: exit.Status}

@@ -424,6 +424,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	}
 	if place.Tree != "" {
 		place.Env = append(place.Env, noteTreeState(ctx, place.Tree, job.StepDirOf(files.in)))
+		job.StepDirOf(files.in).ForgetPermanent() // the command of --setup has used the same directory
 	}
 	stopForwarding := job.ForwardCounts(files.in, lease)
 	defer stopForwarding()
@@ -432,7 +433,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	result, err := runner.Run(ctx, input, place.Env, log)
 	storePendingSteps(w.aborted, files.in, lease, w.display.sayLost)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
-	return done, afterRefusedChild(files.in, w.explain(lease, err))
+	return done, files.afterPermanent(ctx, afterRefusedChild(files.in, w.explain(lease, err)))
 }
 
 // runnerFor returns a runner for one command. The argument is that command's $RAFTBOARD_IN.
