@@ -40,7 +40,7 @@ def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
             _ending[0].result()
 
 
-def handle(*_: object) -> None:
+def handle(*_signal_and_frame: object) -> None:
     """Handle SIGTERM: start giving the items back in the background, after which the process ends.
 
     This must not wait, because the code that it interrupts may hold a lock which the background thread needs.
