@@ -17,7 +17,7 @@ const strobeEvery = 200 * time.Millisecond
 // watched is a small file that the test harness changes while this process runs.
 type watched struct {
 	path string
-	next time.Time // the file is not read again before this time
+	next time.Time
 	text string
 }
 
@@ -34,8 +34,7 @@ func (w *watched) read() (text string, changed bool) {
 		return w.text, false // it is being replaced, so a later read gets it
 	}
 	text = string(raw)
-	changed = text != w.text
-	w.text = text
+	changed, w.text = text != w.text, text
 	return text, changed
 }
 
@@ -51,8 +50,7 @@ type clockFault struct {
 func (c *clockFault) set(path string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.file = watched{path: path}
-	c.wall, c.strobe, c.drift = 0, 0, 0
+	c.file, c.wall, c.strobe, c.drift = watched{path: path}, 0, 0, 0
 }
 
 func (c *clockFault) now() (wall, strobe time.Duration, drift float64) {

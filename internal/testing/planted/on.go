@@ -32,8 +32,8 @@ type plants struct {
 	notes sync.Map
 
 	mu     sync.Mutex
-	points map[string]*point // the failpoints that the variable FAULT or a call of Set has planted
-	filed  map[string]*point // the failpoints in the file that FAULT_FILE names
+	points map[string]*point // of the environment, or of Set
+	filed  map[string]*point // of FAULT_FILE
 	file   watched
 	clock  clockFault
 }
@@ -55,14 +55,12 @@ func Set(s Setting) {
 		bugs[name] = true
 	}
 	for name, do := range s.Points {
-		points[name] = &point{rules: []rule{{at: 1, onward: true, do: do}}}
+		points[name] = &point{rules: []rule{{at: 1, on: true, do: do}}}
 	}
 	process.mu.Lock()
 	defer process.mu.Unlock()
 	process.bugs.Store(&bugs)
-	process.points = points
-	process.filed = nil
-	process.file = watched{path: s.FaultFile}
+	process.points, process.filed, process.file = points, nil, watched{path: s.FaultFile}
 	process.clock.set(s.ClockFile)
 }
 
@@ -80,8 +78,7 @@ func (p *plants) fromEnvironment() {
 		delete(bugs, "")
 		points, err := Parse(os.Getenv("FAULT"))
 		p.mu.Lock()
-		p.points = points
-		p.file.path = os.Getenv("FAULT_FILE")
+		p.points, p.file.path = points, os.Getenv("FAULT_FILE")
 		p.mu.Unlock()
 		p.clock.set(os.Getenv("FAULT_CLOCK"))
 		p.bugs.Store(&bugs)
@@ -155,17 +152,17 @@ type point struct {
 
 // rule says at which hits of a point something is done.
 type rule struct {
-	at     int  // the number of a hit; without onward and every, the rule applies to this hit alone
-	onward bool // at this hit and all after it
-	every  bool // at each at-th hit
-	do     func(hit int) error
+	at    int
+	on    bool // at this hit and all after it
+	every bool // at each at-th hit
+	do    func(hit int) error
 }
 
 func (r rule) matches(hit int) bool {
 	switch {
 	case r.every:
 		return hit%r.at == 0
-	case r.onward:
+	case r.on:
 		return hit >= r.at
 	}
 	return hit == r.at
@@ -202,13 +199,13 @@ func Parse(list string) (map[string]*point, error) {
 
 func parseWhen(text string) (r rule, err error) {
 	number, every := strings.CutPrefix(text, "%")
-	number, onward := strings.CutSuffix(number, "+")
+	number, on := strings.CutSuffix(number, "+")
 	n, err := strconv.Atoi(number)
-	bothForms := every && onward
+	bothForms := every && on
 	if err != nil || n < 1 || bothForms {
 		return r, fmt.Errorf("%q is no hit: 3, 3+ or %%3", text)
 	}
-	return rule{at: n, onward: onward, every: every}, nil
+	return rule{at: n, on: on, every: every}, nil
 }
 
 func parseDo(name, text string) (func(int) error, error) {
@@ -260,7 +257,7 @@ func Jumbled[T any](list []T) []T {
 	return out
 }
 
-// Note attaches a value to an object of the product, for a bug that needs state of its own. Noted returns that value.
+// Note and Noted attach a value to an object of the product, for a bug that needs state of its own.
 func Note(thing, value any) { process.notes.Store(thing, value) }
 
 func Noted(thing any) any {

@@ -28,7 +28,7 @@ import (
 
 const (
 	discoverEvery  = 300 * time.Millisecond             // between two rounds of Hello, with jitter
-	helloTimeout   = farPatience + 500*time.Millisecond // the other node may first look for a rival, a second process with its id
+	helloTimeout   = farPatience + 500*time.Millisecond // the other node may first look for a rival (impostor.go)
 	joinTimeout    = 15 * time.Second                   // the leader dials back, and commits twice
 	seenFor        = 2 * helloTimeout                   // how long a node without a cluster is remembered
 	progressEvery  = 10 * time.Second                   // how often a waiting node says what it waits for
@@ -70,7 +70,7 @@ type Enlistment struct {
 	asking   chan struct{}  // bounds the searches for a rival that run at once
 	refusals rate.Sometimes // how often a refusal is logged
 
-	replacedBy atomic.Pointer[helloAnswer] // an answer from the cluster that has replaced this one; see noticeRecovery
+	replacedBy atomic.Pointer[helloAnswer] // see noticeRecovery
 
 	enlisted chan struct{} // closed when the directory belongs to a cluster
 	once     sync.Once
@@ -82,7 +82,7 @@ type Enlistment struct {
 	named  map[string]string // for each resolved address of --join, its DNS name
 	closed bool
 
-	reached []*boardpb.Node // the joining nodes whose Raft port has taken a connection; see reachRaft
+	reached []*boardpb.Node // see reachRaft
 }
 
 // sighting is a fresh node as it described itself last.
@@ -112,8 +112,8 @@ func (e *Enlistment) ClusterID() string { return e.dir.Identity().ClusterID }
 
 func (e *Enlistment) done() { e.once.Do(func() { close(e.enlisted) }) }
 
-// Founder returns the intent that this node has accepted, if any, and whether this node is the one that bootstraps the
-// intended cluster. That is the member with the smallest name.
+// Founder says whether this node is the one that bootstraps the intended cluster: the
+// member with the smallest name.
 func (e *Enlistment) Founder() (node.Intent, bool, error) {
 	in, accepted, err := e.dir.Intent()
 	if err != nil || !accepted {
@@ -186,8 +186,7 @@ func (e *Enlistment) tryToEnlist(ctx context.Context) (waits string, err error) 
 	if waits != "" {
 		return waits, nil
 	}
-	firstByName := slices.MinFunc(members, func(a, b *boardpb.Node) int { return strings.Compare(a.Name, b.Name) })
-	if firstByName.Id != e.self.Id {
+	if slices.MinFunc(members, func(a, b *boardpb.Node) int { return strings.Compare(a.Name, b.Name) }).Id != e.self.Id {
 		return "the member with the smallest name founds the cluster", nil
 	}
 	id, err := node.NewID()
@@ -225,7 +224,7 @@ func (e *Enlistment) agreed() (members []*boardpb.Node, waits string) {
 	return members, ""
 }
 
-// found creates the cluster of an intent. It asks every member to accept the intent, and enlists this node when all have.
+// found asks every member to accept the intent, and enlists this node when all have.
 func (e *Enlistment) found(ctx context.Context, in node.Intent, answers []helloAnswer) (waits string, err error) {
 	request := &wirepb.IntentRequest{ClusterId: in.ClusterID, ClusterName: in.ClusterName, Members: in.Nodes()}
 	for _, m := range request.Members {
@@ -284,7 +283,7 @@ func (e *Enlistment) offerIntent(ctx context.Context, member *boardpb.Node, requ
 	return err
 }
 
-// join asks the cluster that has answered a Hello to let this node in.
+// join asks the cluster that was found to let this node in.
 func (e *Enlistment) join(ctx context.Context, via helloAnswer) (waits string, err error) {
 	peer, err := e.peer(via.addr)
 	if err != nil {
@@ -357,13 +356,11 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 	}
 	greeting.Wait()
 	for _, a := range found {
-		if a.hello == nil { // nobody answered at this address
-			continue
-		}
-		if rival == "" {
+		if rival == "" && a.hello != nil {
 			rival = e.rivalOf(a)
 		}
 		switch {
+		case a.hello == nil:
 		case a.hello.Refused != "":
 			e.logRefusal(a)
 		case a.hello.GetNode().GetId() != e.self.Id: // --join may list this node too

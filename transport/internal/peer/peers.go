@@ -40,13 +40,13 @@ type Links struct {
 	// meter measures the traffic of all connections together. Only the connection to the leader carries more than a few bytes.
 	meter transfer.Meter
 
-	roundTrips func() map[string]time.Duration // how long a ping to each node takes, by the node's id
+	roundTrips func() map[string]time.Duration
 
 	mu     sync.Mutex
 	links  map[string]*peerLink
 	closed bool
 
-	greetings map[string]greeting // what the last Hello of each member has shown, by its id; mu guards this too
+	greetings map[string]greeting
 }
 
 type peerLink struct {
@@ -151,8 +151,8 @@ func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 
 // Digest asks a node for the checksum that its state had after the log entry at index.
 func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error) {
-	// Call State first, only because it checks that the right node is at the address. An older binary would answer Digest even if
-	// the call is for another node.
+	// State checks that the right node is at the address. An older binary would answer Digest even if the call is for another
+	// node.
 	if _, err := a.links.State(ctx, nodeID); err != nil {
 		return sum, false, err
 	}
@@ -164,8 +164,7 @@ func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum 
 	if err != nil {
 		return sum, false, err
 	}
-	copy(sum[:], answer.Digest)
-	return sum, answer.Known, nil
+	return [16]byte(append(answer.Digest, make([]byte, 16)...)[:16]), answer.Known, nil
 }
 
 // checkPeer refuses a Peer call that does not come from a node of this cluster.

@@ -28,8 +28,7 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 		out.Items[i] = &wirepb.ListItem{Key: e.Key, Version: e.Version, Author: e.Author, TMs: e.TMs, WallMs: e.WallMs,
 			Bytes: item.Bytes, Rev: e.Rev, Count: item.Count, Summary: e.Summary}
 		if m := b.Mark(e); m != nil {
-			out.Items[i].Invalidated = m.Invalidation != nil
-			out.Items[i].RestsOnInvalidated = len(m.RestsOn) > 0
+			out.Items[i].Invalidated, out.Items[i].RestsOnInvalidated = m.Invalidation != nil, len(m.RestsOn) > 0
 			out.Items[i].RestsOnUnknown = state.MarkUnknown(m)
 		}
 	}
@@ -52,8 +51,7 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 		Truncated: c.To < c.Wanted, Count: uint64(c.Count)}
 	if len(c.Entries) > 0 {
 		e := c.Entries[len(c.Entries)-1]
-		out.Exists = true
-		out.Version, out.Author, out.ActingFor = e.Version, e.Author, e.ActingFor
+		out.Exists, out.Version, out.Author, out.ActingFor = true, e.Version, e.Author, e.ActingFor
 		out.TMs, out.WallMs, out.Summary = e.TMs, e.WallMs, e.Summary
 		if n := len(c.Shown); n > 0 {
 			out.FirstVersion, out.LastVersion = c.Shown[0].Version, c.Shown[n-1].Version

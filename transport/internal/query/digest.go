@@ -60,8 +60,7 @@ func digestPlan(b *state.Board, q *wirepb.PlanQuery, answer *wirepb.ReadResponse
 		out.From, out.Through = out.Messages[0], out.Messages[len(out.Messages)-1]
 	}
 	if q.Text {
-		const mentionOlder = false // the text does not point to earlier messages
-		if out.Text, refused = view.Said(b, sayings(plan.Rows), mentionOlder, q.Nonce); refused != nil {
+		if out.Text, refused = view.Said(b, sayings(plan.Rows), false, q.Nonce); refused != nil {
 			return board.Explain(refused)
 		}
 	}

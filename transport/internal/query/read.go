@@ -62,21 +62,21 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 	if wait := WaitOf(request); wait < 0 || wait > state.MaxWaitMs {
 		return want, refusal.BadField("wait_ms", fmt.Sprintf("wait_ms is %d; it goes from 0 to %d", wait, state.MaxWaitMs), "wait less, and ask again")
 	}
-	listsBoards := request.GetBoards() != nil
+	cluster := request.GetBoards() != nil
 	switch {
 	case request.AtRev > 0 && !readsThePast(request):
 		return want, refusal.BadField("at_rev", "only keys, views, phases and the transcript can be read at an earlier rev", "leave at_rev out")
 	case request.Execution != "" && !readsExecutions(request):
 		return want, refusal.BadField("execution", "only get, history, list, dump, events, phases and the transcript can be read for one execution", "leave execution out")
-	case listsBoards && request.Board != "":
+	case cluster && request.Board != "":
 		return want, refusal.BadField("board", "the list of boards belongs to no board", "leave board empty")
-	case listsBoards && want.Kind == node.AtLeast:
+	case cluster && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "the list of boards has no rev to wait for", "use linearizable or stale")
 	case (request.GetReview() != nil || request.GetSteps() != nil) && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "steps, reviews and pointers have no rev to wait for", "use linearizable or stale")
 	case request.GetWaits() != nil && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "waits have no rev to wait for", "use linearizable or stale")
-	case !listsBoards && request.Board == "":
+	case !cluster && request.Board == "":
 		return want, refusal.BadField("board", "the query names no board", `name one; "default" exists by itself`)
 	}
 	return want, nil
@@ -277,8 +277,7 @@ func diff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boa
 		out[i] = &wirepb.DiffItem{Key: d.Key, Change: change, Before: d.Before, After: d.After,
 			CountBefore: d.CountBefore, CountAfter: d.CountAfter, BeforeMark: MarkOf(b, d.Before), AfterMark: MarkOf(b, d.After)}
 		if room.isFullAfter(out[i].BeforeMark, out[i].AfterMark) {
-			out = out[:i+1]
-			next = d.Key
+			out, next = out[:i+1], d.Key
 			break
 		}
 	}
@@ -321,9 +320,12 @@ func trace(b *state.Board, q *wirepb.TraceQuery, answer *wirepb.ReadResponse) *b
 }
 
 func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	explain, what := board.Why, q.Key
-	if name, isPhase := state.PhaseOf(q.Key); isPhase {
-		explain, what = phase.Why, name
+	explain := board.Why
+	what, isPhase := state.PhaseOf(q.Key)
+	if isPhase {
+		explain = phase.Why
+	} else {
+		what = q.Key
 	}
 	rows, refused := explain(b, what)
 	if refused != nil {
@@ -409,7 +411,7 @@ func BoardsAnswer(view *state.View, actor *boardpb.Actor) *wirepb.BoardsAnswer {
 // BoardRows lists the boards; "default" is always among them.
 func BoardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 	names := view.BoardNames()
-	if b := view.Board(state.DefaultBoard); b != nil && b.Implicit() { // nobody has written to it, so names lacks it
+	if b := view.Board(state.DefaultBoard); b != nil && b.Implicit() {
 		names = append([]string{state.DefaultBoard}, names...)
 	}
 	var rows []*wirepb.BoardRow

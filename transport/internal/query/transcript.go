@@ -57,7 +57,7 @@ func project(b *state.Board, actor *boardpb.Actor, q *wirepb.ProjectQuery, answe
 	}
 	out.OldestIncluded = page.Oldest
 	if q.Text {
-		before := page.Oldest // the text says that older messages come before this one; 0 means that there are none
+		before := page.Oldest
 		if page.Truncated == transcript.Whole {
 			before = 0
 		}
@@ -77,7 +77,7 @@ func archivePlan(b *state.Board, actor *boardpb.Actor, q *wirepb.ArchiveQuery, a
 		return board.Explain(refused)
 	}
 	if !b.AtLevel(state.Level2) {
-		return fsm.CheckLevel(command, 1) // the refusal that the command would get at feature level 1
+		return fsm.CheckLevel(command, 1)
 	}
 	rows, step, refused := transcript.PlanArchive(b, transcript.ArchiveQuery{Desk: q.Desk, Through: q.Through, After: q.After})
 	if refused != nil {

@@ -52,8 +52,7 @@ type Text struct{ At, Text string }
 // result is a conflict.
 func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
 	for n := 0; ; n++ {
-		isRepeat := n > 0 // this node's View may lack the change that caused the repeat
-		b, refused := s.boardForHook(ctx, c, isRepeat)
+		b, refused := s.boardForHook(ctx, c, n > 0)
 		if refused != nil {
 			return refused, nil
 		}
@@ -69,15 +68,15 @@ func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*board
 	}
 }
 
-// boardForHook returns the command's board, or nil. With fresh, it waits for a linearizable View, and otherwise it takes this
+// boardForHook returns the command's board, or nil. With now, it waits for a linearizable View, and otherwise it takes this
 // node's.
-func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, fresh bool) (*state.Board, *boardpb.Result) {
+func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, now bool) (*state.Board, *boardpb.Result) {
 	n := s.member.Node.Load()
 	if n == nil {
 		return nil, s.member.NoMember()
 	}
 	view := n.View()
-	if fresh {
+	if now {
 		var refused *boardpb.Result
 		if view, refused = s.View(ctx, n, node.Consistency{Kind: node.Linearizable, Board: c.Board}); refused != nil {
 			return nil, refused
@@ -86,8 +85,6 @@ func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, fresh bo
 	return view.Board(c.Board), nil
 }
 
-// askHook shows a command to the hook, and returns the verdict. If the verdict rests on the present state of a file, it has Edits set
-// and names that state, so that the state machine can tell whether the file has changed since. b may be nil.
 func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Board) *boardpb.Hooked {
 	if c.GetWorkBatch() != nil {
 		return s.askHookAboutSteps(ctx, c)
@@ -100,19 +97,16 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	}
 	// A hook's rule about a path must also apply to a write that gives the file's id instead. So the hook is shown the path, and
 	// is asked again if the file has moved by the time of the write.
-	fileID := board.WrittenFileID(c) // 0 if the command names no file by its id
-	h := &boardpb.Hooked{Edits: fileID > 0}
-	op := operationField(c)
-	if fileID > 0 && b != nil {
-		if f := b.File(fileID); f != nil && !f.Deleted {
-			c = board.WithFilePath(c, f.Path)
-			h.FileRev, h.Incarnation = f.Rev, b.Incarnation()
+	number := board.WrittenFileID(c)
+	h, op := &boardpb.Hooked{Edits: number > 0}, operationField(c)
+	if number > 0 && b != nil {
+		if f := b.File(number); f != nil && !f.Deleted {
+			c, h.FileRev, h.Incarnation = board.WithFilePath(c, f.Path), f.Rev, b.Incarnation()
 		}
 	}
 	said := c.ProtoReflect().Get(op).Message()
 	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: string(op.Name()),
 		Message: said.Interface(), Texts: textsOf(nil, "", said)}
-	// For an edit, the hook also sees the whole text that the file would have afterwards.
 	f, text, edits := files.Preview(b, c)
 	if edits {
 		e.Texts = append(e.Texts, Text{"file", text})
