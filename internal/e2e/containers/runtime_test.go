@@ -77,8 +77,9 @@ func newSite(t *testing.T) *site {
 		}
 		script += "ln -s " + machines.Quote(path) + " /run/tools\n"
 	}
-	s.workstation.Run(script + "cp -r " + machines.Quote(filepath.Join(machines.Repository(t), "deploy")) + ` .
-		cp internal/e2e/containers/testdata/bin/* /run/bin
+	repository := machines.Quote(machines.Repository(t))
+	s.workstation.Run(script + "cp -r " + repository + `/deploy .
+		cp ` + repository + `/internal/e2e/containers/testdata/bin/* /run/bin
 		export PATH=/run/bin:/run/tools:$PATH KUBECONFIG=/run/kube/config`)
 	t.Cleanup(func() {
 		if t.Failed() {
