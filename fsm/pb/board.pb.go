@@ -11926,20 +11926,21 @@ type Lease struct {
 	HasAttachments    bool     `protobuf:"varint,51,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"`            // its input has files
 	Lineage           *Lineage `protobuf:"bytes,52,opt,name=lineage,proto3" json:"lineage,omitempty"`                                                 // feature level 5
 	// Feature level 6.
-	RepeatedStep      string   `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"`                   // a step's name that its job used twice, and got the first value both times
-	StoredAfterRepeat bool     `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
-	Retries           *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
-	Rounds            *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
-	FinishedOn        string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`          // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
-	FinishOnly        bool     `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`         // as in Result, of the current grant
-	DiskLimits        uint32   `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`         // each DiskLimit for which a worker has given it back, until its files may have changed
-	Wait              string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
-	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
-	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
-	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
-	Question          bool     `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                               // as in Item
-	KeptWork          string   `protobuf:"bytes,68,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                // of a done item: as in JobWait, whose record is gone
-	DoubtfulWait      string   `protobuf:"bytes,69,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
+	RepeatedStep  string   `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // a step's name that its job used twice, and got the first value both times
+	Retries       *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
+	Rounds        *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
+	FinishedOn    string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`          // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
+	Wait          string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
+	FirstAssignee string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
+	ChildOf       uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
+	KeptWork      string   `protobuf:"bytes,68,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                // of a done item: as in JobWait, whose record is gone
+	DoubtfulWait  string   `protobuf:"bytes,69,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
+	// The small fields stand together, so that Go does not pad each to 8 bytes. TestALeaseFitsItsSizeClass says why that matters.
+	StoredAfterRepeat bool   `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored after repeated_step was set, so an attempt that resumes inherits it
+	FinishOnly        bool   `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`                        // as in Result, of the current grant
+	Sleeping          bool   `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                                              // wait is a sleep, so the item is delayed and not blocked
+	Question          bool   `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                                              // as in Item
+	DiskLimits        uint32 `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`                        // each DiskLimit for which a worker has given it back, until its files may have changed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12345,13 +12346,6 @@ func (x *Lease) GetRepeatedStep() string {
 	return ""
 }
 
-func (x *Lease) GetStoredAfterRepeat() bool {
-	if x != nil {
-		return x.StoredAfterRepeat
-	}
-	return false
-}
-
 func (x *Lease) GetRetries() *Retries {
 	if x != nil {
 		return x.Retries
@@ -12373,32 +12367,11 @@ func (x *Lease) GetFinishedOn() string {
 	return ""
 }
 
-func (x *Lease) GetFinishOnly() bool {
-	if x != nil {
-		return x.FinishOnly
-	}
-	return false
-}
-
-func (x *Lease) GetDiskLimits() uint32 {
-	if x != nil {
-		return x.DiskLimits
-	}
-	return 0
-}
-
 func (x *Lease) GetWait() string {
 	if x != nil {
 		return x.Wait
 	}
 	return ""
-}
-
-func (x *Lease) GetSleeping() bool {
-	if x != nil {
-		return x.Sleeping
-	}
-	return false
 }
 
 func (x *Lease) GetFirstAssignee() string {
@@ -12415,13 +12388,6 @@ func (x *Lease) GetChildOf() uint64 {
 	return 0
 }
 
-func (x *Lease) GetQuestion() bool {
-	if x != nil {
-		return x.Question
-	}
-	return false
-}
-
 func (x *Lease) GetKeptWork() string {
 	if x != nil {
 		return x.KeptWork
@@ -12434,6 +12400,41 @@ func (x *Lease) GetDoubtfulWait() string {
 		return x.DoubtfulWait
 	}
 	return ""
+}
+
+func (x *Lease) GetStoredAfterRepeat() bool {
+	if x != nil {
+		return x.StoredAfterRepeat
+	}
+	return false
+}
+
+func (x *Lease) GetFinishOnly() bool {
+	if x != nil {
+		return x.FinishOnly
+	}
+	return false
+}
+
+func (x *Lease) GetSleeping() bool {
+	if x != nil {
+		return x.Sleeping
+	}
+	return false
+}
+
+func (x *Lease) GetQuestion() bool {
+	if x != nil {
+		return x.Question
+	}
+	return false
+}
+
+func (x *Lease) GetDiskLimits() uint32 {
+	if x != nil {
+		return x.DiskLimits
+	}
+	return 0
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -19213,23 +19214,23 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
 	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
 	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineage\x12#\n" +
-	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x12.\n" +
-	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x125\n" +
+	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x125\n" +
 	"\aretries\x187 \x01(\v2\x1b.raftboard.board.v1.RetriesR\aretries\x122\n" +
 	"\x06rounds\x188 \x01(\v2\x1a.raftboard.board.v1.RoundsR\x06rounds\x12\x1f\n" +
 	"\vfinished_on\x18< \x01(\tR\n" +
-	"finishedOn\x12\x1f\n" +
-	"\vfinish_only\x18= \x01(\bR\n" +
-	"finishOnly\x12\x1f\n" +
-	"\vdisk_limits\x18> \x01(\rR\n" +
-	"diskLimits\x12\x12\n" +
-	"\x04wait\x18? \x01(\tR\x04wait\x12\x1a\n" +
-	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
+	"finishedOn\x12\x12\n" +
+	"\x04wait\x18? \x01(\tR\x04wait\x12%\n" +
 	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
-	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1a\n" +
-	"\bquestion\x18C \x01(\bR\bquestion\x12\x1b\n" +
+	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1b\n" +
 	"\tkept_work\x18D \x01(\tR\bkeptWork\x12#\n" +
-	"\rdoubtful_wait\x18E \x01(\tR\fdoubtfulWaitB\v\n" +
+	"\rdoubtful_wait\x18E \x01(\tR\fdoubtfulWait\x12.\n" +
+	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x12\x1f\n" +
+	"\vfinish_only\x18= \x01(\bR\n" +
+	"finishOnly\x12\x1a\n" +
+	"\bsleeping\x18@ \x01(\bR\bsleeping\x12\x1a\n" +
+	"\bquestion\x18C \x01(\bR\bquestion\x12\x1f\n" +
+	"\vdisk_limits\x18> \x01(\rR\n" +
+	"diskLimitsB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
