@@ -55,7 +55,8 @@ func (h Hold) Stops() bool {
 	return h.Why == boardpb.FieldPaused || h.Why == boardpb.FieldBudget && h.Until == 0
 }
 
-// or chooses which of two holds to report. It prefers one that does not end by itself, and then the budget that stays spent for longest.
+// or chooses which of two holds to report. It prefers one that does not end by itself.
+// If both do, h wins, unless other is a spent budget that ends later than h.
 func (h Hold) or(other Hold) Hold {
 	switch {
 	case h.Why == "":
@@ -82,7 +83,7 @@ func (x *Txn) ruleState(r *ruleIndex) RuleState {
 }
 
 func (x *Txn) holdOf(rules []*ruleIndex, grants, leases int) (h Hold) {
-	if !x.fitsBatch(rules) {
+	if !x.fitsBatch(rules) { // the items of one batch must all count against the same budgets
 		h.Why = boardpb.FieldOtherBudget
 	}
 	for _, r := range rules {
@@ -156,7 +157,7 @@ func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 			r := x.Rule(p.text)
 			pretendedJobs := int(r.GetMaxRunning())
 			if len(r.GetBudgets()) > 0 {
-				pretendedJobs += MaxRate // this only serves as a very large number
+				pretendedJobs += MaxRate // each running job reserves a part of a budget, so a huge number of them reserves it all
 			}
 			x.b.rules.get(p).staged.running += sign * pretendedJobs
 		}

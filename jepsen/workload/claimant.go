@@ -62,7 +62,8 @@ func (w *claimant) claim(ctx context.Context, pattern string) (lease *client.Lea
 	return lease
 }
 
-// send records one call about a lease, and returns its answer if that is ok. If the call is lost, the lease expires.
+// send records one call about a lease, and returns its answer if the outcome is OK.
+// It does not repeat a lost call, because the lease then expires by itself.
 func (w *claimant) send(ctx context.Context, kind history.Kind, ref *boardpb.LeaseRef, do func(context.Context) (*boardpb.Result, error)) *boardpb.Result {
 	ctx, cancel := context.WithTimeout(ctx, shortly(w.dice))
 	defer cancel()

@@ -1,3 +1,3 @@
 // Package member describes this process as a member of its cluster: who it is, whether its Raft node is open yet, whom
-// it takes for the leader, and how far a stop has come. The server sets this state, and its other parts read it.
+// it takes for the leader, and whether it is shutting down. Package transport sets this state, and its internal packages read it.
 package member

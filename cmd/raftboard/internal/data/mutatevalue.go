@@ -61,7 +61,8 @@ func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 		input = render.Raw(old).Text()
 	}
 	output, err := m.run(ctx, withNewline(input))
-	if ctx.Err() != nil || cli.SignalledWithUs(ctx, err) { // a command that was stopped halfway may still exit with 0
+	// A command that was stopped halfway may still exit with 0. SignalledWithUs is true only once ctx has ended.
+	if ctx.Err() != nil || cli.SignalledWithUs(ctx, err) {
 		return nil, ctx.Err()
 	}
 	if err != nil && !errors.Is(err, errTooMuch) {
@@ -134,7 +135,8 @@ func valueOf(output []byte, input string, text bool) (value []byte, err error) {
 	case !utf8.Valid(output) || bytes.IndexByte(output, 0) >= 0:
 		return nil, errors.New("the command's output is not UTF-8 text")
 	case text:
-		if inputHasCRLF := strings.Contains(withNewline(input), "\r\n"); !inputHasCRLF { // only then may the line ends be changed
+		// On Windows, program.Text turns "\r\n" into "\n". A value that already had such line ends must keep them.
+		if inputHasCRLF := strings.Contains(withNewline(input), "\r\n"); !inputHasCRLF {
 			output = program.Text(output)
 		}
 		value = render.AppendString(nil, withoutAddedLineBreak(string(output), input))

@@ -10,6 +10,7 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
+// errBatch refuses arguments that cmd would change on their way to a batch file, such as those with " or %.
 var errBatch = errors.New("a .cmd or .bat file cannot get this command as it was typed")
 
 // Advice says what to do about a command that Find has refused.

@@ -258,7 +258,7 @@ func (f *serveFlags) openHooks() (end func(), err error) {
 		if err == nil {
 			p, err = hook.Open(path)
 		}
-		if err != nil { // also if the interpreter in its #! line is missing
+		if err != nil { // the hook exists but cannot start, perhaps because its #! line names a missing interpreter
 			end()
 			return nil, exitcode.Usagef("chmod +x "+path, "--hooks: %v", err)
 		}
@@ -321,7 +321,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 		}
 		return 0
 	})
-	if cfg.ManagesCertificates() {
+	if cfg.ManagesCertificates() { // the dashboard's URL below must name a host that the node's certificate covers
 		cfg.AdvertiseGRPC = s.AdvertisedAddr()
 	}
 	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", usesTLS(cfg),

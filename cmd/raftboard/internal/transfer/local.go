@@ -97,7 +97,7 @@ func walkApart(paths []string) ([][]File, error) {
 		for _, f := range found {
 			firstDir[f.Name] = cmp.Or(firstDir[f.Name], dir)
 			if firstDir[f.Name] != dir { // a path in another directory gives the same name
-				common[base] = dir
+				common[base] = dir // only a start: raiseAbove moves it upwards
 			}
 		}
 	}
@@ -118,7 +118,8 @@ func (c commonDirs) collides(path string) bool { return c[filepath.Base(path)] !
 
 // wayTo returns the relative path from the common directory to the directory in which path lies.
 func (c commonDirs) wayTo(path string) string {
-	rel, _ := filepath.Rel(c[filepath.Base(path)], filepath.Dir(path)) // paths on different drives keep their names, and are refused
+	// Rel fails for paths on different drives. Their names then still collide, so the later check of all names refuses them.
+	rel, _ := filepath.Rel(c[filepath.Base(path)], filepath.Dir(path))
 	return cmp.Or(rel, ".")
 }
 
@@ -176,7 +177,7 @@ func refuse(hint, format string, args ...any) error {
 	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf(format, args...), hint)
 }
 
-// hashFile reads a file without sending it. A board can compare the result with what it has, but not attach it.
+// hashFile describes a file without uploading it. The description serves only to compare the file with those on a board.
 func hashFile(f File) (*boardpb.Attachment, error) {
 	in, err := f.Open()
 	if err != nil {
