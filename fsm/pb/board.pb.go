@@ -11936,11 +11936,11 @@ type Lease struct {
 	KeptWork      string   `protobuf:"bytes,68,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                // of a done item: as in JobWait, whose record is gone
 	DoubtfulWait  string   `protobuf:"bytes,69,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
 	// The small fields stand together, so that Go does not pad each to 8 bytes. TestALeaseFitsItsSizeClass says why that matters.
-	StoredAfterRepeat bool   `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored after repeated_step was set, so an attempt that resumes inherits it
-	FinishOnly        bool   `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`                        // as in Result, of the current grant
-	Sleeping          bool   `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                                              // wait is a sleep, so the item is delayed and not blocked
-	Question          bool   `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                                              // as in Item
-	DiskLimits        uint32 `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`                        // each DiskLimit for which a worker has given it back, until its files may have changed
+	StoredAfterRepeat bool   `protobuf:"varint,70,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored after repeated_step was set, so an attempt that resumes inherits it
+	FinishOnly        bool   `protobuf:"varint,71,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`                        // as in Result, of the current grant
+	Sleeping          bool   `protobuf:"varint,72,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                                              // wait is a sleep, so the item is delayed and not blocked
+	Question          bool   `protobuf:"varint,73,opt,name=question,proto3" json:"question,omitempty"`                                              // as in Item
+	DiskLimits        uint32 `protobuf:"varint,74,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`                        // each DiskLimit for which a worker has given it back, until its files may have changed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -19224,12 +19224,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1b\n" +
 	"\tkept_work\x18D \x01(\tR\bkeptWork\x12#\n" +
 	"\rdoubtful_wait\x18E \x01(\tR\fdoubtfulWait\x12.\n" +
-	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x12\x1f\n" +
-	"\vfinish_only\x18= \x01(\bR\n" +
+	"\x13stored_after_repeat\x18F \x01(\bR\x11storedAfterRepeat\x12\x1f\n" +
+	"\vfinish_only\x18G \x01(\bR\n" +
 	"finishOnly\x12\x1a\n" +
-	"\bsleeping\x18@ \x01(\bR\bsleeping\x12\x1a\n" +
-	"\bquestion\x18C \x01(\bR\bquestion\x12\x1f\n" +
-	"\vdisk_limits\x18> \x01(\rR\n" +
+	"\bsleeping\x18H \x01(\bR\bsleeping\x12\x1a\n" +
+	"\bquestion\x18I \x01(\bR\bquestion\x12\x1f\n" +
+	"\vdisk_limits\x18J \x01(\rR\n" +
 	"diskLimitsB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +

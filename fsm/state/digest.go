@@ -101,7 +101,7 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.writeRepeatedStep(v)
 	e.writeRetries(v.Retries)
 	e.writeFinished(v)
-	e.added(62, uint64(v.DiskLimits))
+	e.added(74, uint64(v.DiskLimits))
 	e.writeSuspension(v)
 }
 

@@ -12,7 +12,7 @@ import (
 // item back. But a budget holds back whole sections of the ready queue, without a look at single items. So the ready items with
 // finished work have an index of their own.
 
-const finishedOnTag, finishOnlyTag = 60, 61 // the numbers of the fields in a Lease
+const finishedOnTag, finishOnlyTag = 60, 71 // the numbers of the fields in a Lease
 
 // maxFinishedSkipped is how many items with finished work on one host a claim may pass over. Any further ones wait for the
 // budget, as other items do.

@@ -177,7 +177,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	r.repeatedStep(l)
 	l.Retries = r.retries()
 	r.finished(l)
-	l.DiskLimits = uint32(r.added(62))
+	l.DiskLimits = uint32(r.added(74))
 	r.suspension(l)
 }
 

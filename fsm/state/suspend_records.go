@@ -270,7 +270,7 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 
 // The fields of a Lease that belong to waits, in its packed form.
 const (
-	waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 64, 65, 66, 67
+	waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 72, 65, 66, 73
 	keptWorkTag, doubtfulWaitTag                                    = 68, 69
 )
 

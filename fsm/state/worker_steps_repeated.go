@@ -5,7 +5,7 @@ import boardpb "raftboard/fsm/pb"
 // A job that uses a step's name twice gets the first value both times, so whatever it makes afterwards may be wrong.
 // The item's record keeps that name for as long as any such work can reach its result.
 
-const repeatedStepTag, storedAfterRepeatTag = 53, 54 // the numbers of the fields in a Lease
+const repeatedStepTag, storedAfterRepeatTag = 53, 70 // the numbers of the fields in a Lease
 
 // forgetRepeatedStep clears that name once no work is left that may be wrong. It runs when the record of an item changes
 // from old to l, after forgetSpentSteps.
