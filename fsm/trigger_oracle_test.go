@@ -48,6 +48,7 @@ type modelItem struct {
 	cites, holder string
 	depth         int
 	tooDeep       bool // and not retried since
+	isRepair      bool // an invalidation fired it, so its result must not cite the cause
 }
 
 func (t *modelTrigger) matches(c *modelCause) bool {
@@ -94,8 +95,9 @@ func (o *triggerOracle) follow(op any, got *boardpb.Result, who string, depth in
 		item := o.items[op.Key]
 		if depth, item.result = item.depth, nil; op.Result != nil {
 			item.result = wrote(cmp.Or(op.ResultsKey, op.Key), op.Result)
-			if e := o.board().EntryAt(item.result.key, got.Version); item.cites != "" && !slices.Contains(e.Cites, item.cites) {
-				o.t.Fatalf("the result of %s does not cite %s: %v", op.Key, item.cites, e)
+			e := o.board().EntryAt(item.result.key, got.Version)
+			if want := item.cites != "" && !item.isRepair; slices.Contains(e.Cites, item.cites) != want {
+				o.t.Fatalf("the result of %s should cite %q: %t, but it is %v", op.Key, item.cites, want, e)
 			}
 		}
 	case *boardpb.Invalidate:
@@ -215,6 +217,7 @@ func (o *triggerOracle) strikeOff(e *boardpb.Entry) *modelItem {
 	o.owed = slices.Delete(o.owed, at, at+1)
 	c := w.cause
 	item := &modelItem{input: versionCause(e.Key, e.Version, e.Author, nil), cites: "kv:" + c.ref, holder: l.Owner, depth: c.depth + 1}
+	item.isRepair = c.event == "invalidated"
 	if c.event == "question" {
 		item.cites = c.ref
 	}
