@@ -21,6 +21,13 @@ type nightPrompt struct {
 func (p nightPrompt) String() string { return fmt.Sprintf("%s %s %d", p.team, p.night, p.row) }
 func (p nightPrompt) key() string    { return fmt.Sprintf("claims/team-%s/%s/%d", p.team, p.night, p.row) }
 
+// reaches tells whether p is the row of mark, or a later row of the same file. The provider waits for no single row,
+// because a row that has failed may not run again before its budget is spent.
+func (p nightPrompt) reaches(mark nightPrompt) bool {
+	sameFile := p.team == mark.team && p.night == mark.night
+	return sameFile && p.row >= mark.row
+}
+
 // The provider has no text for these rows of every file.
 const (
 	rowWithBadPrompt = 3  // it answers the first call with 400
@@ -47,9 +54,9 @@ type nightProvider struct {
 	statuses   map[int]int // how often it has refused with each
 	killed     map[string]bool
 
-	downAt       nightPrompt          // the second call for this prompt begins an outage for its team
+	downAt       nightPrompt          // a second call that reaches this prompt begins an outage for its team
 	downFor      string               // a team
-	allDownAt    nightPrompt          // the second call for this prompt begins an outage for both teams
+	allDownAt    nightPrompt          // a second call that reaches this prompt begins an outage for both teams
 	allDownCalls int                  // how many more calls that outage lasts
 	killAt       map[nightPrompt]bool // the second call for these is billed, and hangs until its worker is killed
 	victims      chan string          // the workers to kill
@@ -88,10 +95,10 @@ func (p *nightProvider) respond(w http.ResponseWriter, slot, text string, call *
 	p.lastOfSlot[slot] = call
 	call.inFlight = p.killed[call.worker] // a job outlives its worker for a moment
 	isSecond := call.step == "improve"
-	if isSecond && call.prompt == p.downAt {
+	if isSecond && call.prompt.reaches(p.downAt) {
 		p.downAt, p.downFor = nightPrompt{}, call.prompt.team
 	}
-	if isSecond && call.prompt == p.allDownAt {
+	if isSecond && call.prompt.reaches(p.allDownAt) {
 		p.allDownAt, p.allDownCalls = nightPrompt{}, 25
 	}
 	if status, message := p.refusal(w.Header(), call); status != 0 {
@@ -113,7 +120,7 @@ func (p *nightProvider) respond(w http.ResponseWriter, slot, text string, call *
 	return false
 }
 
-// reachesKill also takes a later row, because a row that has failed may not run again before its budget is spent.
+// reachesKill uses up one of the kills that prompt reaches.
 func (p *nightProvider) reachesKill(prompt nightPrompt) bool {
 	for ; prompt.row > 0; prompt.row-- {
 		if p.killAt[prompt] {
