@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/enroll"
@@ -38,7 +39,7 @@ type accessRecord struct {
 // fs.ErrNotExist if no such node has started there yet.
 func ReadLocalAccess(dataDir string) (LocalAccess, error) {
 	path := filepath.Join(dataDir, accessFile)
-	text, err := os.ReadFile(path)
+	text, err := platform.ReadFile(path)
 	if err != nil {
 		return LocalAccess{}, err
 	}

@@ -8,11 +8,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"raftboard/internal/system/platform"
 )
 
 // CheckEvery is how often Keep looks whether the files have changed.
@@ -68,7 +69,7 @@ func (f *Files) Reload() (changed bool, err error) {
 		if path == "" {
 			continue
 		}
-		if read[i], err = os.ReadFile(path); err != nil {
+		if read[i], err = platform.ReadFile(path); err != nil {
 			return false, err
 		}
 	}
@@ -123,7 +124,7 @@ func (f *Files) understand(cert, key, ca []byte) (*set, error) {
 
 // Read answers the certificates of a file.
 func Read(path string) ([]*x509.Certificate, error) {
-	text, err := os.ReadFile(path)
+	text, err := platform.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -92,6 +92,20 @@ def who(*url, **options):
         return principal(board)
 
 
+@pytest.mark.skipif(not IS_WINDOWS, reason="only Windows keeps readers out during a rename")
+@pytest.mark.parametrize(
+    "name", ["current", "profiles/apollo/profile.json", "profiles/apollo/ca.crt", "profiles/apollo/token"]
+)
+def test_a_profile_opens_while_another_process_replaces_one_of_its_files(founded, home, name):
+    import _winapi
+
+    founded.log_in("ann")
+    right_to_delete, share_all = 0x10000, 7
+    held = _winapi.CreateFile(str(home / name), right_to_delete, share_all, 0, _winapi.OPEN_EXISTING, 0, 0)
+    threading.Timer(0.3, _winapi.CloseHandle, [held]).start()
+    assert who() == "ann"
+
+
 def test_a_login_is_all_that_a_program_needs(founded, home, monkeypatch, tmp_path):
     founded.log_in("ann")
     assert who() == "ann"

@@ -55,7 +55,7 @@ func Inherited(endpoints []string) (nodes Nodes, found bool) {
 	if list != os.Getenv("RAFTBOARD_ENDPOINTS") {
 		return Nodes{}, false
 	}
-	text, err := os.ReadFile(os.Getenv(Variable))
+	text, err := platform.ReadFile(os.Getenv(Variable))
 	if errors.Join(err, json.Unmarshal(text, &nodes)) != nil || !slices.Contains(nodes.InheritedEndpoints, list) {
 		return Nodes{}, false
 	}

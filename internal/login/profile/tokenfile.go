@@ -9,11 +9,13 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"raftboard/internal/system/platform"
 )
 
 // ReadTokenFile returns the file's text without a byte order mark and surrounding white space.
 func ReadTokenFile(path string) (string, error) {
-	data, err := os.ReadFile(path)
+	data, err := platform.ReadFile(path)
 	// A container rarely runs as the user who created the file. Windows has no uid.
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() >= 0 {
 		err = fmt.Errorf("%w; let uid %d read it (in Kubernetes, set fsGroup)", err, os.Geteuid())

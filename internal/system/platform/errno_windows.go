@@ -22,7 +22,7 @@ func otherNumbers(errno syscall.Errno) []syscall.Errno {
 	}[errno]
 }
 
-// IsInUse tells whether a rename or removal may have failed because somebody has a file open. Windows denies
+// IsInUse tells whether a read, rename or removal may have failed because somebody has a file open. Windows denies
 // access if that file is the target of a rename, or lies in the renamed directory.
 func IsInUse(err error) bool {
 	return IsErrno(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_ACCESS_DENIED, windows.ERROR_DIR_NOT_EMPTY)

@@ -5,10 +5,10 @@ import os
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 from urllib.parse import SplitResult, urlsplit
 
 from ._login import JOIN_PREFIX, PREFIX
+from ._shared_files import read_shared_text
 from ._tls import TLSFiles
 
 File = str | os.PathLike[str]
@@ -90,7 +90,7 @@ def check_header(name: str, value: str) -> str:
 
 
 def read_token(path: str) -> str:
-    token = Path(path).read_text(encoding="utf-8-sig", errors="replace").strip()
+    token = read_shared_text(path)
     if not re.fullmatch("[!-~]+", token):
         raise ValueError(f"{path} holds no token: save the output of `raftboard token create NAME` there, as UTF-8")
     return token

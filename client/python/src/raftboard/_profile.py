@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from ._config import read_token, setting
+from ._shared_files import read_shared, read_shared_text
 from ._tls import read_certificates
 
 NO_PROFILE = "none"
@@ -43,7 +44,7 @@ def current_name() -> str:
         return ""
     path = directory / "current"
     try:
-        return path.read_text(encoding="utf-8-sig", errors="replace").strip() if os.path.exists(path) else ""
+        return read_shared_text(path) if os.path.exists(path) else ""
     except OSError as error:
         raise ValueError(f"the current profile's name cannot be read ({error}): set RAFTBOARD_PROFILE") from error
 
@@ -59,7 +60,7 @@ def read_profile(name: str) -> Profile:
     if not os.path.lexists(folder):
         raise ValueError(f"there is no profile {name!r} in {directory}: {login}, or see `raftboard profile list`")
     try:
-        saved = json.loads((folder / "profile.json").read_bytes())
+        saved = json.loads(read_shared(folder / "profile.json"))
         if not isinstance(saved, dict) or saved.get("version") != _VERSION:
             raise ValueError(f"profile.json is not of version {_VERSION}, the only one that this package reads")
         urls, endpoints = _texts(saved.get("urls")), _texts(saved.get("endpoints"))

@@ -8,6 +8,8 @@ import json
 import os
 from pathlib import Path
 
+from ._shared_files import read_shared
+
 
 def cluster_of(file: str) -> str | None:
     """If the file belongs to a profile, return the ID of that profile's cluster.
@@ -17,7 +19,7 @@ def cluster_of(file: str) -> str | None:
     if os.path.basename(file) not in ("token", "ca.crt"):
         return None
     try:
-        return str(json.loads(Path(file).with_name("profile.json").read_bytes())["cluster_id"])
+        return str(json.loads(read_shared(Path(file).with_name("profile.json")))["cluster_id"])
     except (OSError, ValueError, LookupError, TypeError, RecursionError):
         return None
 

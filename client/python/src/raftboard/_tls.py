@@ -6,10 +6,10 @@ import os
 import re
 import ssl
 from contextlib import suppress
-from pathlib import Path
 
 from ._engine import log
 from ._profile_pin import check_cluster, cluster_of
+from ._shared_files import read_shared, when_not_in_use
 
 _REFUSING_ALERT = re.compile("ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|HANDSHAKE_FAILURE|DECRYPT_ERROR)")
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
@@ -48,7 +48,7 @@ class TLSFiles:
     def _load(self) -> ssl.SSLContext:
         cacert, cert, key_file = self._paths
         try:
-            context = self._trusting(cacert)
+            context = when_not_in_use(lambda: self._trusting(cacert))
             check_cluster(cacert, self._cluster)
             if cert:
                 context.load_cert_chain(cert, key_file or None)
@@ -114,7 +114,7 @@ def unverified_context() -> ssl.SSLContext:
 
 
 def read_certificates(path: str) -> frozenset[bytes]:
-    return _certificates(Path(path).read_bytes())
+    return _certificates(read_shared(path))
 
 
 def _certificates(pem: bytes) -> frozenset[bytes]:

@@ -5,9 +5,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"os"
 	"time"
 
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 
@@ -50,7 +50,7 @@ func (rem *Remote) tryLocalNode() error {
 // isRunning tells whether the node answers at its address. It verifies the certificate in a TLS handshake, because another program may
 // have taken the port of a stopped node.
 func isRunning(node transport.LocalAccess, within time.Duration) bool {
-	bundle, err := os.ReadFile(node.TLS.CA)
+	bundle, err := platform.ReadFile(node.TLS.CA)
 	if err != nil {
 		return false
 	}
