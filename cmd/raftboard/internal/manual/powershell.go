@@ -20,7 +20,7 @@ var windowsPhrases = []string{
 	`-- sed 's/"value":/"result":/'`, "-- `\n  " + `python -c "import sys; print(sys.stdin.read().replace('\x22value\x22:', '\x22result\x22:'))"`,
 	`sh -c 'echo loading >&2'`, `cmd /c "echo loading >&2"`,
 	`sh -c 'raftboard get $RAFTBOARD_KEY --raw && echo'`, `cmd /c "raftboard get %RAFTBOARD_KEY% --raw"`,
-	`sh -c 'raftboard step plan -- echo a; false' || true`, `cmd /c "raftboard step plan -- hostname & exit 1"`,
+	`sh -c 'raftboard step plan -- echo a; false'`, `cmd /c "raftboard step plan -- hostname & exit 1"`,
 	`-I {} -- sh -c 'convert "$1" "$1.png"' sh {}`, `-I "{}" -- python convert.py "{}"`,
 	`use a shell, and keep {} out of its script:`, `pass {} to a script of your own:`,
 	`files, in TMPDIR`, `files, in TMP`,
@@ -38,6 +38,7 @@ var windowsSyntax = []struct{ posix, powerShell string }{
 	{`(?m)^export (\w+)=\$\(`, `$$env:$1 = (`},
 	{`(?m)^(\w+)=\$\(`, `$$$1 = (`},
 	{`(?m)^(raftboard .*) && (raftboard .*)`, "$1\n$2"},
+	{`(?m) \|\| true$`, ""}, // PowerShell goes on after a failed command, and has no true
 	{`(?m) \|\| (.*)`, "\nif ($$LASTEXITCODE) { $1 }"},
 	{`'("[^"]*")'`, `$1 --text`},
 }
