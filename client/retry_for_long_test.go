@@ -1,4 +1,4 @@
-//go:build long
+//go:build long && !race
 
 package client_test
 
@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 )
+
+// These tests play hours of outages, for which the race detector is too slow. It sees the same code in the runs of
+// retry_for_test.go.
 
 func TestRetryForParksExactlyTheBadItemsOfManyRuns(t *testing.T) {
 	t.Parallel()
