@@ -358,7 +358,10 @@ class Call:
                     raise self._failure()  # The outcome is unknown.
                 else:
                     return answer
-            await asyncio.sleep(min(pause, self.deadline - now()))
+            time_left = self.deadline - now()
+            await asyncio.sleep(min(pause, time_left))
+            if pause >= time_left:  # The clock cannot decide this, because on Windows a timer may fire early.
+                break
         if answer.get("code") == "limit_requests" and not self.in_doubt:
             return answer
         raise self._failure()
