@@ -42,7 +42,10 @@ func (r *searchRig) bytes() (bytes uint64) {
 // build returns when the index is complete.
 func (r *searchRig) build() {
 	r.whenReady(nil, r.request(aboutLeases), func(context.Context, *state.View) {})
-	if build := r.indexes.slots[slotName{board: r.board}].updating.Load(); build != nil {
+	r.indexes.mu.Lock()
+	slot := r.indexes.slots[slotName{board: r.board}]
+	r.indexes.mu.Unlock()
+	if build := slot.updating.Load(); build != nil {
 		<-build.Done
 	}
 }
