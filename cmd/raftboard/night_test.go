@@ -79,12 +79,13 @@ func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 	n.checkBill("red", red)
 	n.checkBill("blue", blue)
 	t.Log(n.run(n.page.morning))
-	for len(n.notices) > 0 {
-		// The broken slot may fail red's last item, which has failed in the outage too. Its pause then outlasts the short
-		// --stalled-for, so this notice is true.
-		if notice := <-n.notices; !strings.Contains(notice, "team-red/** is stalled: its attempts fail") {
-			t.Errorf("one notice too many: %s", notice)
-		}
+	// The broken slot may fail red's last item, which has failed in the outage too. Its pause then outlasts the short
+	// --stalled-for, so one more notice can be true.
+	if len(n.notices) > 0 {
+		n.wantNotices("team-red/** is stalled: its attempts fail")
+	}
+	if len(n.notices) > 0 {
+		t.Errorf("one notice too many: %s", <-n.notices)
 	}
 	n.provider.Lock()
 	defer n.provider.Unlock()

@@ -6,14 +6,15 @@
 import json
 import os
 import secrets
-import time
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from ._config import Config, parse_urls, setting
 from ._engine import log
 from ._records import Object
+from ._shared_files import read_shared, when_not_in_use
 
 
 class NodeFiles:
@@ -67,29 +68,16 @@ class NodeFiles:
         draft = self._learned.with_suffix(f".{secrets.token_hex(4)}")
         try:
             draft.write_text(json.dumps(content))
-            _replace(draft, self._learned)
+            when_not_in_use(partial(os.replace, draft, self._learned))
         except OSError as error:
             log.warning("the cluster has new nodes, which cannot be saved (%s): run `raftboard login` again", error)
             with suppress(OSError):
                 draft.unlink()
 
 
-def _replace(draft: Path, path: Path) -> None:
-    """Replace a file, with a few tries.
-
-    Windows refuses while another process reads the file. That is likely, because all workers of a machine learn of a
-    new node at the same time.
-    """
-    for pause in 0.01, 0.04, 0.15:
-        with suppress(PermissionError):
-            return os.replace(draft, path)
-        time.sleep(pause)
-    os.replace(draft, path)
-
-
 def _read(path: Path) -> Object:
     with suppress(OSError, ValueError):  # The configured URLs work without the file.
-        if isinstance(saved := json.loads(path.read_bytes()), dict):
+        if isinstance(saved := json.loads(read_shared(path)), dict):
             return saved
     return {}
 

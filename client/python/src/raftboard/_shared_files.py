@@ -1,4 +1,4 @@
-"""Reads files that another process may replace at any moment, such as those of a profile."""
+"""Helps with files that another process may read or replace at any moment, such as those of a profile."""
 
 import sys
 import time
@@ -9,16 +9,16 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
-# Windows keeps readers out while it renames a file. Other systems never do, so their refusal is final.
+# Windows refuses a read during a rename, and a rename during a read. On other systems, a refusal is final.
 _PAUSES = (0.01, 0.04, 0.15, 0.6, 1.2) if sys.platform == "win32" else ()
 
 
-def when_not_in_use(read: Callable[[], T]) -> T:
+def when_not_in_use(operation: Callable[[], T]) -> T:
     for pause in _PAUSES:
         with suppress(PermissionError):
-            return read()
+            return operation()
         time.sleep(pause)
-    return read()
+    return operation()
 
 
 def read_shared(path: str | Path) -> bytes:
