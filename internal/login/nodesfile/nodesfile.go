@@ -40,7 +40,7 @@ func (n Nodes) Write(path string) error {
 	}
 	draft := platform.TempBeside(path)
 	if err = os.WriteFile(draft, text, 0o600); err == nil {
-		err = os.Rename(draft, path)
+		err = platform.Rename(draft, path)
 	}
 	if err != nil {
 		_ = os.Remove(draft) // it may not exist
