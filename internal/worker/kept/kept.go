@@ -130,7 +130,7 @@ func (p Place) Write(out Output) error {
 	if err := os.WriteFile(p.path("new"), text, 0o600); err != nil {
 		return err
 	}
-	return os.Rename(p.path("new"), p.path("result.json"))
+	return platform.Rename(p.path("new"), p.path("result.json"))
 }
 
 // Read returns the record. It finds nothing if a person or a cleaner has removed some of the files, because the rest must not pass

@@ -45,7 +45,7 @@ func Edit(path string, edit func(text string) (string, error)) (changed bool, er
 		if err := os.Chmod(temp, mode); err != nil {
 			return err
 		}
-		return os.Rename(temp, target)
+		return platform.Rename(temp, target)
 	})
 }
 

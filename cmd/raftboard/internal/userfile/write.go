@@ -60,7 +60,7 @@ func create(path, ifTaken string, c Content, publish func(temp, path string) err
 // Replace writes a newer version of a file that this command has created. After a failure, the older
 // version is still there.
 func Replace(path string, c Content) error {
-	return writeBeside(path, c, os.Rename)
+	return writeBeside(path, c, platform.Rename)
 }
 
 // Absent refuses a name that is taken or unusable.
