@@ -43,7 +43,7 @@ class Relay(socketserver.ThreadingTCPServer):
                     time.sleep(len(data) / self.rate)
                 if not data or self.cut_off:
                     return
-                if source is client and self.own_answers and self.own_answers_for in data:
+                if source is client and self._answers_itself(data):
                     client.sendall(self.own_answers.pop(0))
                 elif source is client:
                     node.sendall(request := data)
@@ -52,6 +52,11 @@ class Relay(socketserver.ThreadingTCPServer):
                     client.sendall(data)
                 else:
                     return
+
+    def _answers_itself(self, request):
+        # A client watches the members in the background, and that request must not use up a test's answer.
+        watches_members = request.startswith(b"GET /v1/cluster/members?")
+        return self.own_answers and self.own_answers_for in request and not watches_members
 
     def lose_first_answers(self):
         """Lose the first answer to each distinct request."""
