@@ -15,18 +15,18 @@ type majoritySearch struct {
 
 // note records a failed try. err is nil if the endpoint was silent.
 func (m *majoritySearch) note(ep *endpoint, err *Error) {
+	reachesNoMajority := err != nil && err.Result.GetField() == boardpb.FieldMajority
+	isNoMember := err != nil && err.Result.GetField() == boardpb.FieldNoCluster
 	switch {
-	// The node reaches no majority.
-	case err != nil && err.Result.GetField() == boardpb.FieldMajority:
+	case reachesNoMajority:
 		m.advice = err
-	// The node is no member of a cluster. It is useless, as is a node that cannot be reached.
-	case err != nil && err.Result.GetField() == boardpb.FieldNoCluster:
-	case ep.connected(): // this node still hopes for a leader
+		m.useless = append(m.useless, ep)
+	case isNoMember, !ep.connected():
+		m.useless = append(m.useless, ep)
+	default: // this node still hopes for a leader
 		m.advice = nil
 		m.useless = slices.DeleteFunc(m.useless, func(other *endpoint) bool { return other == ep })
-		return
 	}
-	m.useless = append(m.useless, ep)
 }
 
 // exhausted reports whether there is advice, and no endpoint is left that could do better.

@@ -27,7 +27,8 @@ func checkFailureKind(kind boardpb.FailureKind) *boardpb.Result {
 	return nil
 }
 
-// failLease ends a failed attempt, and parks the item or gives it a pause. It returns that pause.
+// failLease ends a failed attempt, and parks the item or gives it a pause. It returns the pause for the answer. For a parked
+// item, that is 0 if the board chooses the pauses, and otherwise the pause that the worker asked for, although it has no effect.
 func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb.Fail) (pauseMs int64) {
 	park, pauseMs := o.Park, o.RetryAfterMs
 	isCrash, isCheck := o.Kind == boardpb.FailureKind_FAILURE_KIND_CRASH, o.Kind == boardpb.FailureKind_FAILURE_KIND_CHECK
@@ -40,11 +41,11 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && wasTried
 	if retriesForATime && !park {
 		l = x.CloneLease(l)
-		if isCrash || isCheck {
+		if isCrash || isCheck { // waiting mends neither, so the claim's limit on attempts stays in force
 			l.Retries = retryfor.AfterCrashOrCheck(x, l, o.RetryAfterMs)
 		} else {
 			l.Retries, park = retryfor.AfterFailure(x, l, o.RetryAfterMs)
-			l.MaxAttempts = 0 // retryfor has decided, so lift the claim's limit; only the namespace's limit can still park the item
+			l.MaxAttempts = 0 // AfterFailure has decided whether to park, so the claim's limit must not; the namespace's still can
 		}
 		pauseMs = l.Retries.PauseMs
 	}

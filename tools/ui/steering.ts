@@ -247,7 +247,7 @@ export function steeringTests() {
     const setBudget = (budget_bytes: string) =>
       fetch(`${url}/v1/cluster/memory-budget`, { method: "PUT", body: JSON.stringify({ budget_bytes }) });
     await setBudget("1MiB");
-    // The refusal of the last item leaves a few bytes of the budget unused.
+    // Post ever smaller batches, each size until it is refused. The page must call the budget used up although a few bytes are left.
     let posts = 0;
     for (const count of [100, 10, 1]) {
       const items = () => Array.from({ length: count }, () => ({ key: `claims/${posts++}`, value: 1 }));

@@ -226,7 +226,8 @@ func runTxn(q *request, in *runTxnInput) (jsonform.Object, error) {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}}
 	res, err := q.doUnder(held, in.inLoop, cmd)
 	answer, err := written(res, err)
-	// Add a lease handle to the result of each claim.
+	// Add a lease handle to the result of each claim. The handle names the loop that sent the command: that of the held lease,
+	// or else the one that doUnder has written into cmd.
 	results, _ := answer.Get("results").([]jsonform.Object)
 	for i := range results {
 		if claim := txn.Ops[i].GetClaim(); claim != nil {

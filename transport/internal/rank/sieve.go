@@ -42,9 +42,11 @@ func newSieve() *sieve {
 	return s
 }
 
-// add lets all words pass that begin like this one.
+// add lets all words pass that begin like this one, which is in lower case. In a text, their first letter may be a capital.
+// Words with a later capital, such as HTTP, need no entry, because split examines them without asking the sieve.
 func (s *sieve) add(word []byte) {
 	s.words[sieveHash(word)] = true
+	// Find the bytes that can stand second: the word's own second byte, or any separator if it has only one.
 	for second, class := range classes {
 		endsWord := len(word) == 1 && class == 0 // the bytes of class 0 separate words
 		continuesWord := len(word) > 1 && word[1] == byte(second)

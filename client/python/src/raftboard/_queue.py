@@ -256,7 +256,8 @@ class QueueCalls(Client):
             async with claim.scope(self._run):
                 lease = (await self._acquire(claim, 0))[0]
                 if lease and isinstance(claim, BorrowedClaim):
-                    # "false" says that a release must not park the item, although the worker's max_attempts would.
+                    # The worker that started this program sets "false" if only failures count against its limit on
+                    # attempts. worker_limit makes a release lift that limit first, so that it cannot park the item.
                     lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
                     lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
                 with writes_under(claim.holds):
@@ -301,8 +302,9 @@ class QueueCalls(Client):
         delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
         With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked once
-        it has used its attempts and its pauses add up to so many seconds, at most a day. Crashes and rejected results
-        get no extra tries. It needs feature level 6, and excludes `max_attempts=1`, `retry_after` and `ride_out`.
+        its pauses add up to `retry_for` seconds, provided that it has also used its attempts. Crashes and rejected
+        results get no extra tries. `retry_for` is at most a day and needs feature level 6. It excludes
+        `max_attempts=1`, `retry_after` and `ride_out`.
 
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts. If the cluster
@@ -312,17 +314,18 @@ class QueueCalls(Client):
         or a `parent_agent`. Each has its own inbox, its own views of shared files, and locks that end with it.
 
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
-        An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
-        a second, the worker leaves its thread behind. Only with one slot, no time limit and no `drain_timeout`
-        does a blocking job run in the caller's thread, and the worker then waits for it. With `interrupt`, which
-        only Board has, a job runs in its own thread and gets Interrupted as soon as its current call returns.
-        That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
-        keeps its slot until it returns.
+        An async job is cancelled, and counts towards `concurrency` until it returns.
+
+        `Board.work` runs blocking jobs, which cannot be cancelled. A stopped one finds its lease lost, and if it does
+        not return within a second, the worker leaves its thread behind. With `concurrency=1`, no time limit and no
+        `drain_timeout`, the job runs in the caller's thread, so the worker waits for it. `Board.work` also takes
+        `interrupt`: each job then has its own thread, and a stopped one gets Interrupted as soon as its current call
+        returns. That needs CPython, and like Ctrl-C it may leave shared data half changed.
 
         Without `retry_for`, the board guesses whether there is an outage. While all workers fail, it holds back the
-        last attempt of each item for `ride_out` seconds, which is called the ride-out. By default that lasts for as
-        long as this worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
-        A worker that keeps failing backs off during its ride-out, and also while another worker does better.
+        last attempt of each item for `ride_out` seconds. The default equals the time for which this worker had been
+        succeeding before, or a tenth of it with `until_empty`, and is at most 30 minutes. A worker that keeps
+        failing backs off during those seconds, and also while another worker of the queue is not failing.
         With `back_off_alone`, it keeps backing off until a job succeeds.
 
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.

@@ -9,6 +9,7 @@ import { card, hrefOfItems, html, problem, toneOf } from "./widgets.js";
 const [FEW, MANY] = [6, 200];
 const BOX_HEIGHT = 44;
 const GAP = { x: 52, y: 10 };
+const ARROWHEAD = { length: 6, halfWidth: 4 };
 const CHARACTER_WIDTH = 7.3;
 const LONGEST_LABEL = 32;
 /** A drawing that is too wide shrinks this far before it scrolls. */
@@ -22,11 +23,19 @@ const ROWS_IN_VIEW = 7;
 /** Keeps the end of a long key, because that part says most. @param {string} key */
 const shortened = (key) => (key.length > LONGEST_LABEL ? `…${key.slice(1 - LONGEST_LABEL)}` : key);
 
-/** @param {GraphNode} node @returns {Box} */
-function boxOf({ key, level, status, counts, more_prerequisites, more_dependents }) {
+/** Says how many items lie beyond a prerequisite or a dependent, and are not drawn. @param {GraphNode} node */
+function leftOutText({ level, more_prerequisites, more_dependents }) {
   // The level is 0 for the item itself, negative for its prerequisites, and positive for its dependents.
-  const further = level < 0 ? more_prerequisites : level > 0 && more_dependents;
-  const word = `${status ?? (counts ? doneText(counts) : "pattern")}${further ? ` · ${number(further)} more ${level < 0 ? "before" : "behind"}` : ""}`;
+  if (level < 0 && more_prerequisites) return ` · ${number(more_prerequisites)} more before`;
+  if (level > 0 && more_dependents) return ` · ${number(more_dependents)} more behind`;
+  return "";
+}
+
+/** A node is an item, which has a status, or a pattern of keys, which may have counts. @param {GraphNode} node @returns {Box} */
+function boxOf(node) {
+  const { key, level, status, counts } = node;
+  const state = status ?? (counts ? doneText(counts) : "pattern");
+  const word = state + leftOutText(node);
   return { id: key, level, label: shortened(key), word, tone: toneOf(status ?? ""), href: hrefOfItems(key) };
 }
 
@@ -63,15 +72,20 @@ function layOut(boxes) {
 }
 
 /**
- * An arrow within a column, or back to an earlier one, arrives from the right.
+ * An arrow leaves the right side of a box, and points at the left side of the other.
+ * Within a column, or back to an earlier one, it points at the right side.
  * @param {Placed} from @param {Placed} to @param {string} kind
  */
 function arrow(from, to, kind) {
   const forwards = to.x > from.x;
-  const [x1, y1, x2, y2] = [from.x + from.width, from.y + BOX_HEIGHT / 2, forwards ? to.x : to.x + to.width, to.y + BOX_HEIGHT / 2];
-  const side = forwards ? -1 : 1;
-  return html`<path class=${kind} d="M${x1} ${y1}C${x1 + GAP.x / 2} ${y1} ${x2 + (side * GAP.x) / 2} ${y2} ${x2 + side * 6} ${y2}H${x2}" />
-    <path d="M${x2 + side * 6} ${y2 - 4}L${x2} ${y2}l${side * 6} 4" />`;
+  const start = { x: from.x + from.width, y: from.y + BOX_HEIGHT / 2 };
+  const tip = { x: forwards ? to.x : to.x + to.width, y: to.y + BOX_HEIGHT / 2 };
+  /** The x at a distance from the tip, on the side from which the arrow comes. @param {number} distance */
+  const beforeTip = (distance) => (forwards ? tip.x - distance : tip.x + distance);
+  const headX = beforeTip(ARROWHEAD.length);
+  const curve = `M${start.x} ${start.y}C${start.x + GAP.x / 2} ${start.y} ${beforeTip(GAP.x / 2)} ${tip.y} ${headX} ${tip.y}H${tip.x}`;
+  const head = `M${headX} ${tip.y - ARROWHEAD.halfWidth}L${tip.x} ${tip.y}L${headX} ${tip.y + ARROWHEAD.halfWidth}`;
+  return html`<path class=${kind} d=${curve} /><path d=${head} />`;
 }
 
 /** @param {Placed} box */

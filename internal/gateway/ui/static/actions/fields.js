@@ -40,6 +40,15 @@ export const initialValue = (value) =>
 /** The options of the field Priority, each as [value, label]. */
 const PRIORITIES = Array.from({ length: 10 }, (_, n) => [String(n), { 0: "0 (first)", 5: "5 (default)", 9: "9 (last)" }[n] ?? n]);
 
+/** Only a form that edits an existing item opens with a value, and so with a format. @param {Initial} initial */
+const editsAnItem = (initial) => initial.format !== undefined;
+
+/** A form that opens without a priority gets an empty first option. @param {Initial} initial @param {string} [blank] */
+function priorityOptions(initial, blank) {
+  const choices = initial.priority ? PRIORITIES : [["", blank], ...PRIORITIES];
+  return choices.map(([value, label]) => html`<option value=${value} defaultSelected=${value === initial.priority}>${label}</option>`);
+}
+
 /**
  * @param {Initial} initial
  * @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means.
@@ -52,10 +61,8 @@ export const itemFields = (initial, { blank, steering }) => html`
       html`<label class="choice"><input type="radio" name="format" value=${format} defaultChecked=${format === (initial.format ?? "Text")} />${format}</label>`,
   )}</fieldset>
   <div class="fields">
-    <label>Priority<select name="priority">${[...(initial.priority ? [] : [["", blank]]), ...PRIORITIES].map(
-      ([value, label]) => html`<option value=${value} defaultSelected=${value === initial.priority}>${label}</option>`,
-    )}</select></label>
-    ${textField("Delay (10m, or 0)", "delay", blank ?? (initial.format ? "unchanged" : "none"))}
+    <label>Priority<select name="priority">${priorityOptions(initial, blank)}</select></label>
+    ${textField("Delay (10m, or 0)", "delay", blank ?? (editsAnItem(initial) ? "unchanged" : "none"))}
     ${steering && textField("Assigned to", "for", blank ?? "anybody", initial.for)}
   </div>
   ${textField("Needs: keys that must be done first", "needs", blank ?? "none", initial.needs)}
@@ -78,9 +85,10 @@ export const list = (text) => text.split(/[\s,]+/).filter(Boolean);
 export function changesIn(form, initial) {
   /** @template T @param {keyof Initial} name @param {(text: string) => T} read */
   const ifChanged = (name, read) => (typed(form, name) === (initial[name] ?? "") ? undefined : read(typed(form, name)));
-  const valueChanged = form.get("value") !== (initial.value ?? "") || (initial.format && form.get("format") !== initial.format);
+  const textChanged = form.get("value") !== (initial.value ?? "");
+  const formatChanged = editsAnItem(initial) && form.get("format") !== initial.format;
   return {
-    value: valueChanged ? valueIn(form) : undefined,
+    value: textChanged || formatChanged ? valueIn(form) : undefined,
     priority: ifChanged("priority", Number),
     delay_ms: ifChanged("delay", parseDuration),
     for: ifChanged("for", String),
