@@ -1,4 +1,4 @@
-// The tests of steering work, and of the screens that explain it. They share the cluster of dashboard.test.ts.
+// The tests of steering work, and of the screens that explain it. Most share the cluster of dashboard.test.ts.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
@@ -152,7 +152,8 @@ export function steeringTests() {
     await refused(page, "is not a budget");
     await page.fill("[name=budget]", "usd=9");
     await page.getByLabel("Fair").check();
-    await confirm(page, "Needs you"); // It may also list warnings of the cluster, which the other tests share.
+    // The panel "Needs you" may keep warnings of the cluster, which the other tests share. Only the budget must leave it.
+    await confirm(page, "Needs you");
     await page.locator(".needs").getByText("usd=").first().waitFor({ state: "detached" });
     const [{ fair, budgets }] = (await board.call("queues")).rules;
     assert.deepEqual([fair, budgets.length, budgets[0].limit, budgets[0].spent], [true, 1, 9, 2.5]);
@@ -186,7 +187,9 @@ export function steeringTests() {
     const page = await open(t, "reasons/now");
     await see(page, /^After 1 attempt: KeyError: 'score'$/);
     await see(page, /^After 1 attempt: OSError: no space left$/);
-    await see(page.locator(".tile", { hasText: "Throughput" }), /peak (?!0\b(?!\.))/); // the work was done before the page opened
+    // The peak must count the work that was done before the page opened.
+    const peakAboveZero = /peak ([1-9]|0\.)/;
+    await see(page.locator(".tile", { hasText: "Throughput" }), peakAboveZero);
     await go(page, "reasons/events?kind=failures");
     await see(page, "KeyError: 'score'");
     await go(page, "reasons/items");
@@ -214,6 +217,18 @@ export function steeringTests() {
     await see(page, "800 more");
     await page.locator("svg a", { hasText: /claims\/fetch\s*ready/ }).click();
     await see(page.locator("h1"), "claims/fetch");
+  });
+
+  test("Show more follows a chain of items further", async (t) => {
+    const board = await newBoard("chain");
+    await board.post(["stage-0"]);
+    for (const n of [1, 2, 3, 4]) await board.post([`stage-${n}`], { needs: [`claims/stage-${n - 1}`] });
+    const page = await open(t, "chain/item?key=claims/stage-4");
+    await see(page, /1 more before/);
+    await button(page, "Show more").click();
+    await see(page.locator(".dependencies"), "claims/stage-0");
+    await button(page, "Show fewer").click();
+    await see(page, /1 more before/);
   });
 
   test("stacked marks, long words and overrides stay in their box", async (t) => {

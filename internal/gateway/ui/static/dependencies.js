@@ -5,8 +5,9 @@ import { doneText } from "./queues.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { card, hrefOfItems, html, problem, toneOf } from "./widgets.js";
 
-/** How many items the graph shows each way, at first and at most. */
-const [FEW, MANY] = [6, 200];
+/** How many items the graph shows each way, and how many arrows away from the item. "Show more" asks for the most that a node gives. */
+const SMALL_GRAPH = { limit: 6, depth: 2 };
+const LARGE_GRAPH = { limit: 200, depth: 8 };
 const BOX_HEIGHT = 44;
 const GAP = { x: 52, y: 10 };
 const ARROWHEAD = { length: 6, halfWidth: 4 };
@@ -23,7 +24,7 @@ const ROWS_IN_VIEW = 7;
 /** Keeps the end of a long key, because that part says most. @param {string} key */
 const shortened = (key) => (key.length > LONGEST_LABEL ? `…${key.slice(1 - LONGEST_LABEL)}` : key);
 
-/** Says how many items lie beyond a prerequisite or a dependent, and are not drawn. @param {GraphNode} node */
+/** Says how many direct neighbours are left out on the far side of a prerequisite or a dependent. @param {GraphNode} node */
 function leftOutText({ level, more_prerequisites, more_dependents }) {
   // The level is 0 for the item itself, negative for its prerequisites, and positive for its dependents.
   if (level < 0 && more_prerequisites) return ` · ${number(more_prerequisites)} more before`;
@@ -31,7 +32,7 @@ function leftOutText({ level, more_prerequisites, more_dependents }) {
   return "";
 }
 
-/** A node is an item, which has a status, or a pattern of keys, which may have counts. @param {GraphNode} node @returns {Box} */
+/** A node is an item, which has a status, or a pattern of keys, which has counts instead. @param {GraphNode} node @returns {Box} */
 function boxOf(node) {
   const { key, level, status, counts } = node;
   const state = status ?? (counts ? doneText(counts) : "pattern");
@@ -126,11 +127,12 @@ function neighbours({ nodes: [own], edges }) {
 
 /** Shows nothing for an item that stands alone. @param {{name: string}} props */
 export function Dependencies({ name }) {
-  const [limit, setLimit] = useState(FEW);
+  const [expanded, setExpanded] = useState(false);
+  const size = expanded ? LARGE_GRAPH : SMALL_GRAPH;
   /** @type {Loaded<Graph | undefined>} */
   const { data, error } = useLive(
-    (get) => get("graph", { key: name, limit }).catch((error) => (error.status === 404 ? undefined : Promise.reject(error))),
-    [name, limit],
+    (get) => get("graph", { key: name, ...size }).catch((error) => (error.status === 404 ? undefined : Promise.reject(error))),
+    [name, expanded],
     { everyMs: 2000 },
   );
   // The last drawing stays while a larger one loads, so that the button keeps the focus.
@@ -146,6 +148,6 @@ export function Dependencies({ name }) {
     html`<${Drawing} graph=${graph} />
     <footer><small>A solid arrow leads to an item that needs the other to be done. A dashed one leads to an item that runs after the other has ended in any way.</small></footer>`,
     html`<small>${plural(before, "prerequisite")} · ${plural(behind, "unfinished dependent")}</small>
-    ${(cut || limit === MANY) && html`<button type="button" onClick=${() => setLimit(limit === FEW ? MANY : FEW)}>${limit === FEW ? "Show more" : "Show fewer"}</button>`}`,
+    ${(cut || expanded) && html`<button type="button" onClick=${() => setExpanded(!expanded)}>${expanded ? "Show fewer" : "Show more"}</button>`}`,
   );
 }

@@ -40,9 +40,6 @@ export const initialValue = (value) =>
 /** The options of the field Priority, each as [value, label]. */
 const PRIORITIES = Array.from({ length: 10 }, (_, n) => [String(n), { 0: "0 (first)", 5: "5 (default)", 9: "9 (last)" }[n] ?? n]);
 
-/** Only a form that edits an existing item opens with a value, and so with a format. @param {Initial} initial */
-const editsAnItem = (initial) => initial.format !== undefined;
-
 /** A form that opens without a priority gets an empty first option. @param {Initial} initial @param {string} [blank] */
 function priorityOptions(initial, blank) {
   const choices = initial.priority ? PRIORITIES : [["", blank], ...PRIORITIES];
@@ -51,10 +48,11 @@ function priorityOptions(initial, blank) {
 
 /**
  * @param {Initial} initial
- * @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means.
+ * @param {{blank?: string, editing?: boolean, steering: boolean}} options `blank` says what an empty field means.
+ *   `editing` is set for items that exist, whose delay stays as it is if its field is empty.
  *   `steering` adds the fields "Assigned to" and "After", which need feature level 3.
  */
-export const itemFields = (initial, { blank, steering }) => html`
+export const itemFields = (initial, { blank, editing, steering }) => html`
   <label>Value<textarea name="value" rows="4" placeholder=${blank} defaultValue=${initial.value} spellcheck=${false} /></label>
   <fieldset><legend>The value is</legend>${["Text", "JSON"].map(
     (format) =>
@@ -62,7 +60,7 @@ export const itemFields = (initial, { blank, steering }) => html`
   )}</fieldset>
   <div class="fields">
     <label>Priority<select name="priority">${priorityOptions(initial, blank)}</select></label>
-    ${textField("Delay (10m, or 0)", "delay", blank ?? (editsAnItem(initial) ? "unchanged" : "none"))}
+    ${textField("Delay (10m, or 0)", "delay", editing ? "unchanged" : "none")}
     ${steering && textField("Assigned to", "for", blank ?? "anybody", initial.for)}
   </div>
   ${textField("Needs: keys that must be done first", "needs", blank ?? "none", initial.needs)}
@@ -86,7 +84,8 @@ export function changesIn(form, initial) {
   /** @template T @param {keyof Initial} name @param {(text: string) => T} read */
   const ifChanged = (name, read) => (typed(form, name) === (initial[name] ?? "") ? undefined : read(typed(form, name)));
   const textChanged = form.get("value") !== (initial.value ?? "");
-  const formatChanged = editsAnItem(initial) && form.get("format") !== initial.format;
+  const openedWithValue = initial.format !== undefined;
+  const formatChanged = openedWithValue && form.get("format") !== initial.format;
   return {
     value: textChanged || formatChanged ? valueIn(form) : undefined,
     priority: ifChanged("priority", Number),
