@@ -26,8 +26,8 @@ import (
 // It makes the directories, follows no link below dir, and gives a file its name only when it is whole.
 //
 // It skips a file that is there with the right hash, so a second call fetches the rest. It overwrites nothing: anything else in a
-// file's place is ErrExists. That includes the file of another key, and a file or folder whose name differs but is the same to the
-// disk, as Makefile and makefile are on a Mac. On Windows, a name that Windows forbids is ErrBadPath.
+// file's place is ErrExists. That includes what another call has put there with other content, and a file or folder whose name differs
+// but is the same to the disk, as Makefile and makefile are on a Mac. On Windows, a name that Windows forbids is ErrBadPath.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
 	// A caller can choose a file's path through ctx (diskname.WithPlace). The file's own name then need not suit the disk.
 	if diskname.Place(ctx) == "" {
@@ -128,13 +128,16 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	if cached {
 		opts.progress(file.Name, int64(file.Size), int64(file.Size))
 	}
-	// Another download may have taken the name meanwhile. The lock makes the check and the rename one action.
+	// Another download may have taken the name meanwhile. Among this client's downloads, the lock makes the check and the rename one action.
 	b.c.naming.Lock()
 	defer b.c.naming.Unlock()
-	if there, err := hasFile(parent, path.Base(name), file); there || err != nil {
-		return err
-	}
-	return platform.WhenNotInUse(func() error { return parent.Rename(partial, path.Base(name)) })
+	return platform.WhenNotInUse(func() error {
+		// Each try checks anew, because another process may take the name during a pause.
+		if there, err := hasFile(parent, path.Base(name), file); there || err != nil {
+			return err
+		}
+		return parent.Rename(partial, path.Base(name))
+	})
 }
 
 // openBelow makes and opens dir/below. It opens one segment at a time and refuses links, because an os.Root alone would follow the
@@ -183,8 +186,11 @@ func hasFile(parent *os.Root, name string, file *boardpb.Attachment) (bool, erro
 		}
 		defer func() { _ = in.Close() }()
 		sum := sha256.New()
-		if _, err := io.Copy(sum, in); err != nil || hex.EncodeToString(sum.Sum(nil)) == file.Sha256 {
-			return err == nil, err
+		if _, err := io.Copy(sum, in); err != nil {
+			return false, err
+		}
+		if hex.EncodeToString(sum.Sum(nil)) == file.Sha256 {
+			return true, nil
 		}
 	}
 	return false, inTheWay(parent, name, "a file with other content")
