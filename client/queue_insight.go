@@ -27,7 +27,7 @@ func (b *Board) Workers(ctx context.Context, q *wirepb.WorkersQuery, opts ReadOp
 
 // Activity returns a time series of what happened to items. It reaches back as far as the board's events do.
 // It reaches back at least a day if its points are whole minutes apart and the pattern covers whole runs. A run is the items
-// whose keys begin with the same two segments, such as claims/monday/**.
+// whose keys begin with the same two segments, such as claims/monday/**. Only 32 runs at a time have a day of their own.
 func (b *Board) Activity(ctx context.Context, q *wirepb.ActivityQuery, opts ReadOptions) (*wirepb.ActivityAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Activity{Activity: q}})
 	return resp.GetActivity(), at, err

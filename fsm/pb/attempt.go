@@ -1,7 +1,7 @@
 package boardpb
 
 // AttemptByHistory returns the number of the running attempt. previous lists the earlier attempts, newest first, and attempts
-// counts all claims of the item, this one included. If the list shows that the item was once done and then reopened, only the
+// is the lease's count of them, this one included. If the list shows that the item was once done and then reopened, only the
 // attempts since then count, and the released ones among them do not. Otherwise the number is attempts.
 func AttemptByHistory(previous []*Previous, attempts uint32) uint32 {
 	n := uint32(1)

@@ -17,11 +17,9 @@ const maxShownBytes = 300
 
 const secretName = `(?i)(token|secret|password|passwd|api.?key)`
 
-// Each pattern is a constant: what other stores put between the parts of a key and inside them, a
-// URL or a version at the end of a key, and what secrets look like.
 var (
-	separators    = lazyregexp.New(`[:/\\]+`)
-	punctuation   = lazyregexp.New(`[ @#+,=]+`)
+	separators    = lazyregexp.New(`[:/\\]+`)   // what other stores put between the parts of a key
+	punctuation   = lazyregexp.New(`[ @#+,=]+`) // what they allow inside a part, and raftboard does not
 	trailingURL   = lazyregexp.New(`https?://.+`)
 	versionSuffix = lazyregexp.New(`@\d+$`)
 	namedSecret   = lazyregexp.New(secretName + `$`)

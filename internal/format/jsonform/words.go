@@ -24,6 +24,7 @@ func ModeWord(m boardpb.Mode) string { return EnumWord(m.String(), "MODE_") }
 func KindWord(k boardpb.Kind) string { return EnumWord(k.String(), "KIND_") }
 
 // LeaseWord is the state people see: a lease that ran out is "expired", though it is free.
+// A cancelled item is "parked" here, and only its Status tells the two apart.
 func LeaseWord(l *boardpb.Lease) string {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && l.GetEndedBy() == boardpb.EndedBy_ENDED_BY_EXPIRED {
 		return "expired"

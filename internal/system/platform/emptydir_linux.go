@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// IsEmptyDir tells whether a directory is empty. It is false for one that cannot be read. A worker calls it three times for each
+// IsEmptyDir tells whether a directory is empty. It is false for one that cannot be read. A worker calls it after each
 // command that it runs, so it uses system calls directly and saves the cost of an os.File.
 func IsEmptyDir(path string) bool {
 	dir, err := unix.Open(path, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)

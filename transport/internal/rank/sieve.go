@@ -43,7 +43,7 @@ func newSieve() *sieve {
 }
 
 // add lets all words pass that begin like this one, which is in lower case. In a text, their first letter may be a capital.
-// Words with a later capital, such as HTTP, need no entry, because split examines them without asking the sieve.
+// Words with a later capital, such as HTTP, need no entry in s.texts, because split examines them in any case.
 func (s *sieve) add(word []byte) {
 	s.words[sieveHash(word)] = true
 	// Find the bytes that can stand second: the word's own second byte, or any separator if it has only one.

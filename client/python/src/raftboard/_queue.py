@@ -256,8 +256,8 @@ class QueueCalls(Client):
             async with claim.scope(self._run):
                 lease = (await self._acquire(claim, 0))[0]
                 if lease and isinstance(claim, BorrowedClaim):
-                    # The worker that started this program sets "false" if only failures count against its limit on
-                    # attempts. worker_limit makes a release lift that limit first, so that it cannot park the item.
+                    # RAFTBOARD_RELEASE_PARKS=false says that only failures count against the limit on attempts of the
+                    # worker that started this program. With worker_limit set, a release ignores that limit.
                     lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
                     lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
                 with writes_under(claim.holds):
@@ -301,10 +301,10 @@ class QueueCalls(Client):
         `max_attempts` is the limit of the namespace, or else 3. With 0, only the namespace's limit applies. RetryAfter
         delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
-        With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked once
-        its pauses add up to `retry_for` seconds, provided that it has also used its attempts. Crashes and rejected
-        results get no extra tries. `retry_for` is at most a day and needs feature level 6. It excludes
-        `max_attempts=1`, `retry_after` and `ride_out`.
+        With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked
+        when two limits are both reached: it has used `max_attempts`, and its pauses add up to `retry_for` seconds.
+        If a worker dies or a result is rejected, `max_attempts` alone decides. `retry_for` is at most a day and needs
+        feature level 6. It excludes `max_attempts=1`, `retry_after` and `ride_out`, and turns `max_attempts=0` into 3.
 
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts. If the cluster
@@ -323,10 +323,12 @@ class QueueCalls(Client):
         returns. That needs CPython, and like Ctrl-C it may leave shared data half changed.
 
         Without `retry_for`, the board guesses whether there is an outage. While all workers fail, it holds back the
-        last attempt of each item for `ride_out` seconds. The default equals the time for which this worker had been
-        succeeding before, or a tenth of it with `until_empty`, and is at most 30 minutes. A worker that keeps
-        failing backs off during those seconds, and also while another worker of the queue is not failing.
-        With `back_off_alone`, it keeps backing off until a job succeeds.
+        last attempt of each item for `ride_out` seconds, and the workers back off. By default it does so only once five
+        different items have failed. The default time equals the time for which the worker had been succeeding, or a
+        tenth of that with `until_empty`, and is at most 30 minutes.
+
+        A worker that keeps failing also backs off while another worker of the queue is healthy, and so leaves the items
+        to that one. With `back_off_alone`, it keeps backing off until a job succeeds, even if no other worker is there.
 
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
         With `capture_output`, what a job writes to `sys.stdout` and `sys.stderr` also goes to its attempt's log.
@@ -341,9 +343,10 @@ class QueueCalls(Client):
         when it is cancelled. An item that is given back uses no attempt.
 
         A worker of a board that is not strict, from `Board()` or `AsyncBoard()`, differs. It has no default for
-        `max_attempts`, and retries a result that is not JSON. If it runs only one job at a time, that job acts as the
-        client's own agent. On Ctrl-C it interrupts one job, finishes the others and raises. On SIGTERM, unless the
-        program has a handler, it gives its items back and ends the process.
+        `max_attempts` unless it has `retry_for`, and it retries a result that is not JSON. If the client's workers
+        together run only one job at a time, that job acts as the client's own agent. On Ctrl-C the worker interrupts
+        one job, finishes the others and raises. On SIGTERM, unless the program has a handler, it gives its items back
+        and ends the process.
         """
         options = WorkOptions.from_arguments(locals())
 

@@ -21,8 +21,8 @@ func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
 // noteUnmatched warns of patterns in the posted items' After lists that no item has matched. Such a pattern
 // may be a typing error, which would block its item for ever. It also warns of patterns whose items have all
-// ended. If a read fails, the note is left out.
-func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
+// ended. If a read fails, the note is left out. allPosted is a pattern that matches all the posted items.
+func (a *app) noteUnmatched(ctx context.Context, allPosted string, items iter.Seq2[int, *boardpb.Item]) {
 	b, err := a.remote.Board(ctx)
 	if err != nil || a.g.Quiet {
 		return
@@ -36,7 +36,7 @@ func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2
 		reads++
 		if reads > maxUnmatchedReads {
 			a.console.Suggest("note: only the first $count patterns were checked for matches; {claims $pattern --free} shows what each item waits for",
-				len(asked), pattern)
+				len(asked), allPosted)
 			return
 		}
 		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: item.Key, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}, client.ReadOptions{})
@@ -45,8 +45,9 @@ func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2
 		}
 		for _, row := range answer.GetLeases() {
 			if row.Lease.Status() == boardpb.ItemStatus_ITEM_STATUS_READY {
+				ended := item.After[slices.IndexFunc(item.After, isNew)]
 				a.console.Suggest("note: $key is ready at once, because the items of {word $pattern} have ended; if they are of an earlier run, "+
-					"purge them before you post it", item.Key, item.After[slices.IndexFunc(item.After, isNew)])
+					"purge them before you post it", item.Key, ended)
 			}
 			for _, pattern := range unmatchedPatterns(row.Lease) {
 				if !asked[pattern] {

@@ -11,7 +11,7 @@ import (
 // ProcessColumns are the heads of ProcessCells.
 func ProcessColumns() []render.Column { return render.Cols("HOST", "PID", "+SLOT", "QUIET") }
 
-// ProcessCells returns the table cells that say where a job's process runs, and for how long the job has printed nothing. The slot is
+// ProcessCells returns the table cells that say where a job's process runs, and how long ago the job last printed, if ever. The slot is
 // the job's number among those that its worker runs at once. Either argument may be nil.
 func ProcessCells(p *boardpb.Process, running *wirepb.AttemptRow) []render.Cell {
 	var pid, slot, quiet string
