@@ -83,3 +83,12 @@ func TestRetryForKeepsTheRateOfAFairTeamWhileTheOtherProviderIsDown(t *testing.T
 		}
 	}
 }
+
+func (c *providerCalls) succeededIn(p period) (n int) {
+	for _, at := range c.succeeded {
+		if p.from <= at && at < p.until {
+			n++
+		}
+	}
+	return n
+}

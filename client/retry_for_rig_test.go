@@ -50,15 +50,6 @@ type providerCalls struct {
 	took      time.Duration
 }
 
-func (c *providerCalls) succeededIn(p period) (n int) {
-	for _, at := range c.succeeded {
-		if p.from <= at && at < p.until {
-			n++
-		}
-	}
-	return n
-}
-
 func (r retriedRun) key(n int) string { return fmt.Sprintf("jobs/team%d/%05d", n%r.teams, n) }
 
 func (r retriedRun) play(t *testing.T) *providerCalls {
