@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,6 +43,8 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "these tests need the released tree: run tools/compat.sh test")
 		os.Exit(2)
 	}
+	// Released scripts send SIGHUP to their workers, which would ignore it under nohup. Children get the default action of a handled signal.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	m.Run()
 }
 
