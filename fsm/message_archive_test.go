@@ -118,6 +118,46 @@ func TestAnArchivedAnswerKeepsItsQuestionClosedInASnapshot(t *testing.T) {
 	}
 }
 
+func TestAFoldAtARemovedMessageOfAnotherDeskMissesNoInvalidation(t *testing.T) {
+	r := newChatRig(t)
+	sayOnOps := func(times int) (last uint64) {
+		c := messageOf("x", 0)
+		c.GetPost().Desk = "ops"
+		for range times {
+			last = r.succeeded(r.do(c)).Version
+		}
+		return last
+	}
+	proposal := r.say(1, "!propose #t0", 0)
+	invalidate := &boardpb.Invalidate{Ref: state.MessageKey(proposal), Reason: "wrong"}
+	beforeInvalidation := sayOnOps(3)
+	r.succeeded(r.asOperator(&boardpb.Command{Op: &boardpb.Command_Invalidate{Invalidate: invalidate}}))
+	afterInvalidation := sayOnOps(3)
+	r.say(1, "!propose #t1", 0)
+	afterNextMessage := sayOnOps(3)
+	sayOnOps(60)
+	r.digestAll("ops", 0)
+	before := r.restored().View().Board("default")
+	r.archive(transcript.ArchiveQuery{})
+	after := r.board()
+
+	for _, at := range []uint64{beforeInvalidation, afterInvalidation, afterNextMessage} {
+		if after.RemovalOf(at) == nil {
+			t.Fatalf("message %d was not removed", at)
+		}
+	}
+	// The board no longer knows on which side of the invalidation these two were posted.
+	for _, at := range []uint64{beforeInvalidation, afterInvalidation} {
+		_, refused := transcript.Listen(after, "", at, 30)
+		if refused.GetCode() != boardpb.Code_CODE_COMPACTED || refused.Key != state.MessageKey(at) {
+			t.Errorf("at message %d: got %v, want compacted", at, refused)
+		}
+	}
+	if is := foldsOf(after, afterNextMessage, 30); is == nil || !reflect.DeepEqual(is, foldsOf(before, afterNextMessage, 30)) {
+		t.Errorf("at message %d, whose place is certain, the answer became %v", afterNextMessage, is)
+	}
+}
+
 func TestEventsWithinADigestAreArchivedInSteps(t *testing.T) {
 	r := newChatRig(t)
 	r.say(1, "first", 0)

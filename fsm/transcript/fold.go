@@ -85,20 +85,38 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 	}
 	room.Said = append(room.Said, takenBack(b, room)...)
 	if len(rows) > 0 && b.Invalidations() > 0 && b.AtLevel(state.Level2) {
-		rev := b.Rev()
-		if at > 0 {
-			rev = cmp.Or(b.Message(at), rows[0]).Message.Rev
+		earliest, latest := revBounds(b, at, rows[0])
+		// An invalidation between the two bounds may have come before the message or after it.
+		if newest := markInvalid(b, room.Said, latest); newest > earliest {
+			return Room{}, reachesArchive(at, hintLater)
 		}
-		markInvalid(b, room.Said, rev)
 	}
 	return room, nil
 }
 
-// markInvalid notes what the invalidations up to a rev mean for each trace.
-func markInvalid(b *state.Board, said []Said, rev uint64) {
+// revBounds returns the earliest and the latest rev at which message number at can have been posted; 0 stands for now. The two
+// differ only if archiving has removed the message. It then lies between an earlier message and the record of its removal.
+func revBounds(b *state.Board, at uint64, earlier *boardpb.Posted) (earliest, latest uint64) {
+	if at == 0 {
+		return b.Rev(), b.Rev()
+	}
+	if record := b.RemovalOf(at); record != nil {
+		return earlier.Message.Rev, record.Message.Rev
+	}
+	rev := cmp.Or(b.Message(at), earlier).Message.Rev
+	return rev, rev
+}
+
+// markInvalid notes what the invalidations up to a rev mean for each trace. It returns the rev of the newest one that it
+// used, or 0.
+func markInvalid(b *state.Board, said []Said, rev uint64) (newest uint64) {
 	invalid := func(ref string) bool {
 		v := b.Invalidation(ref)
-		return v != nil && v.Rev <= rev
+		if v == nil || v.Rev > rev {
+			return false
+		}
+		newest = max(newest, v.Rev)
+		return true
 	}
 	unsound := map[uint64]bool{}
 	for i, s := range said {
@@ -113,6 +131,7 @@ func markInvalid(b *state.Board, said []Said, rev uint64) {
 			}
 		}
 	}
+	return newest
 }
 
 const hintLater = "ask about a later message, or leave {with-at} out"
