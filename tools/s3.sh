@@ -6,6 +6,7 @@
 # The command gets the AWS variables, TEST_S3=s3://BUCKET, the server's process id in TEST_S3_PID, and rclone, which
 # knows the bucket as s3:BUCKET. It cannot download anything, so run go mod download first.
 # S3_DIR says where the server keeps its data, so that a benchmark can keep it off the disk of the nodes.
+# S3_INDEX_DIR names an empty directory outside /tmp for the server's indexes, which are otherwise beside the data.
 set -euo pipefail
 
 if [ $# = 0 ]; then
@@ -29,6 +30,7 @@ beside_a_bucket() {
   # SeaweedFS names sockets in /tmp after its ports, so two servers would meet there. Each gets a /tmp of its own.
   unshare --mount sh -c 'mount --bind "$0" /tmp && cd /tmp && exec "$@"' "$work" \
     weed server -dir=/tmp -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.raftHashicorp \
+    -master.dir="${S3_INDEX_DIR:-/tmp}" -volume.dir.idx="${S3_INDEX_DIR:-/tmp}" \
     -master.volumeSizeLimitMB=1024 -volume.max=64 -s3 -s3.port.iceberg=0 >"$work/log" 2>&1 &
   export TEST_S3=s3://attachments TEST_S3_PID=$!
   trap '{ kill -KILL "$TEST_S3_PID" && wait "$TEST_S3_PID"; } 2>/dev/null || true; rm -rf "$work"' EXIT

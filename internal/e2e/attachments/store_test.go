@@ -74,6 +74,9 @@ func withBucket(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// If SeaweedFS finds no room for its index, it refuses those writes until it restarts. So the index is not on the volume
+	// that a test fills.
+	s.store.Run("mkdir /run/index; export S3_INDEX_DIR=/run/index")
 	s.store.Run("git config --global safe.directory '*'; TMPDIR=/run/volume XDG_CACHE_HOME=" + machines.Quote(cache) + " " +
 		machines.Quote(machines.Repository(t)+"/tools/s3.sh") + ` sh -c 'echo $TEST_S3_PID >server; sleep infinity'` + inBackground +
 		"until [[ -s server ]]; do kill -0 $!; sleep 0.2; done\n" + s.stopped.end + "\n" + rcloneRemote)
