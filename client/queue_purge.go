@@ -25,8 +25,8 @@ type Purged struct {
 	Needed  uint64 // items and results that stay because unfinished items need them
 }
 
-// Purge removes the finished items of a pattern for good. If the pattern is in a namespace of the mode owned, Purge removes just its
-// keys, even those that were written for no item. Only an operator may do that.
+// Purge removes the finished items of a pattern for good. If the pattern meets no namespace of items but one of the mode owned,
+// Purge removes the matching owned keys instead, even those that were written for no item. Only an operator may do that.
 //
 // Purge works in several bounded commands, so other writes go on meanwhile. After an error, Purged counts the
 // commands that were acknowledged, and a second call removes the rest.

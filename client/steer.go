@@ -81,9 +81,11 @@ func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
 // it can hand in no result.
 //
 // Cancel, Retry and Edit work in bounded parts, so other writes go on meanwhile. From feature level 4 on, the board
-// grants nothing between two parts, and does them all even if ctx ends, unless a hook must see each.
+// grants nothing between two parts, and does them all even if ctx ends. The exceptions are a list of more than 1,024 keys, and a
+// hook that must see each part. The client then sends the parts itself, and claims wait up to 5 s for the next one.
 // After an error, Steered counts the parts that were acknowledged, and a second call does whatever is left.
-// An orchestrator or an operator may change any item, and others only the items that they posted. The cluster must be at feature level 3.
+// An orchestrator or an operator may change any item. Others may change the items that they posted. If jobs post items in a
+// chain, the poster of the first item may also cancel the later ones. The cluster must be at feature level 3.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	ctx = partway.Track(ctx)
 	total, err := b.cancelSelected(ctx, items, opts)

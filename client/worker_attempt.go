@@ -21,7 +21,7 @@ type Attempt struct {
 	Key     string
 	Number  uint32 // see Lease.Attempt
 	Outcome AttemptOutcome
-	Err     error // why the item is not done; nil if it waits, or was given back before its work began
+	Err     error // why the item is not done; nil if it waits, was given back before its work began, or was released by the job
 
 	RetryAfter time.Duration // with AttemptFailed, the pause before the item can be claimed again
 	Wait       string        // with AttemptWaiting, the name of the wait or sleep

@@ -213,7 +213,7 @@ func (w *worker) flushLogs() {
 	}
 }
 
-// flush sends the unsent part of the logs. In an outage it returns at once if only output is unsent.
+// flush sends the unsent part of the logs. If only output is unsent, it gives up after one report that gets no answer.
 // If counts are unsent, it keeps trying for closingTime, because budgets depend on them.
 func (b *Board) flush(ctx context.Context, logs []*joblog.Log) error {
 	for began := time.Now(); ; {

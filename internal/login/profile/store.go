@@ -212,7 +212,7 @@ func (p Profile) Writable() bool {
 	return err == nil && errors.Join(f.Close(), os.Remove(f.Name())) == nil
 }
 
-// Readdress stores new addresses, unless a login has meanwhile given the name to another cluster.
+// Readdress stores new addresses, unless FollowMembers is off or a login has meanwhile given the name to another cluster.
 func (p Profile) Readdress(endpoints, urls []string) error {
 	now := Profile{Name: p.Name, Dir: p.Dir}
 	if err := now.readSettings(); err != nil || now.ClusterID != p.ClusterID || !now.FollowMembers {

@@ -61,7 +61,7 @@ func AttemptIn(ctx context.Context) (Attempt, bool) {
 }
 
 // ValueError is how a step's function says that JSON cannot keep its value. A strict worker parks the item.
-// Another one warns and stores the encoding that comes with the error, if there is any.
+// Another one warns and stores the encoding that comes with the error. If there is none, the step returns a permanent error.
 type ValueError struct{ Cause error }
 
 func (e *ValueError) Error() string { return e.Cause.Error() }
