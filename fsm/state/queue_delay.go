@@ -32,7 +32,8 @@ func (x *Txn) WaitIsOver(w *boardpb.Wait) bool {
 	return x.Passed(w.UntilTMs) || x.AtLevel(Level2) && x.T() >= w.UntilTMs
 }
 
-// delaysInGrace calls each for the delays and waits that are over, but that Passed does not report yet because it adds the grace.
+// delaysInGrace calls each for the deadlines of delays, waits and the windows of queue rules that are over, but that Passed does
+// not report yet because it adds the grace.
 func (s *State) delaysInGrace(each func(Deadline) bool) {
 	if s.T() < s.cluster.GraceUntilMs && s.AtLevel(Level2) {
 		s.delays.Ascend(Deadline{T: s.T() - GraceCapMs + 1}, func(d Deadline) bool { return d.T <= s.T() && each(d) })

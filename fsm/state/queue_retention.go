@@ -95,8 +95,8 @@ func (s *State) RetentionDue(board string) bool {
 	return d.Kind != 0 && s.Passed(d.T)
 }
 
-// Expired lists up to limit done items that their namespaces no longer keep, the oldest first.
-// What this Txn staged does not show.
+// Expired lists up to limit items that their namespaces no longer keep. For each namespace it lists the done items and then the
+// cancelled ones, each kind with the oldest first. What this Txn staged does not show.
 func (x *Txn) Expired(limit int) (keys []string) {
 	x.b.eachExpiring(func(space *Space, items *stringSet) {
 		count := items.Len()

@@ -3,7 +3,8 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // Lease.Rounds says how often the jobs of other items have sent this item's result back to be redone, since a person last retried
-// the item. This file encodes and checks that field, and says how much memory it counts for.
+// the item. The count also starts anew when a result that has stood for 12 hours is sent back. This file encodes and checks that
+// field, and says how much memory it counts for.
 
 const roundsTag = 56 // the number of the field in a Lease
 

@@ -116,7 +116,7 @@ func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
 	}
 }
 
-// RateDeadline is the earliest board time at which a rate that is used up allows grants again, or 0. The leader
+// RateDeadline is the earliest board time at which a window slides in a rule with a used-up rate or a budget, or 0. The leader
 // should tick right then, because a queue falls short of its rate by as long as that tick is late.
 func (v *View) RateDeadline() int64 { return v.rateDeadline }
 

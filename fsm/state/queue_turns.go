@@ -8,7 +8,7 @@ import (
 )
 
 // Under a fair rule, groups of keys take turns at being claimed. A key's group is named by the segment in which the rule's
-// pattern has its first star: under jobs/*, the key jobs/a/1 is in the group a.
+// pattern has its first star: under jobs/**, the key jobs/a/1 is in the group a.
 //
 // A group has a stored record only while it has a ready item. The record says since when the group has been waiting: since its
 // last grant, or else since its first item became ready. Everything else is derived from the leases. A group without a record, as

@@ -15,8 +15,8 @@ import boardpb "raftboard/fsm/pb"
 // The exemption does not raise the largest possible state. A cluster at a lower level reaches the same size if it gets the
 // results first and those records afterwards.
 //
-// At the budget, histories stop growing: a feed gets no more events than it has, the history of files gets no larger, and a lease
-// that changes keeps only two earlier states.
+// At the budget, histories stop growing: a feed grows only up to eventsAtBudget events, the history of files gets no larger, and
+// a lease that changes keeps only two earlier states.
 
 const (
 	stateMemory      = historyMemory + pastOverhead*5/4 // an earlier state of a lease, with its live bytes
