@@ -13,8 +13,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A leader that hands over waits up to 2 s for a voter that has caught up. If the leader is short of disk space, it takes only a
-// voter that also reports itself ready.
+// A leader that hands over waits up to 2 s, plus a few round trips, for a voter that has caught up. If it hands over because it
+// is short of disk space, it takes only a voter that also reports itself ready.
 
 // Raft refuses every write during a transfer, and left to itself it picks the voter with the longest
 // log, dead or alive. So the leader first finds a successor that answers, while writes go on.
@@ -139,7 +139,7 @@ func (n *Node) offerWait() time.Duration {
 	return max(n.given.Election, n.patience(), min(leastPatience, n.cfg.Timing.Election))
 }
 
-// TimeoutNow tells a peer to stand for election, and gives up when raft has given up the transfer.
+// TimeoutNow tells a peer to stand for election, and gives up after offerWait.
 // Raft refuses writes until this call returns, which takes rpcTimeout if the peer hangs.
 func (g *guardedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	if g.offerWait == nil || planted.Bug("M44") {

@@ -38,8 +38,8 @@ var ErrLostWrites = errors.New("acknowledged writes are missing from the cluster
 // LostWritesNote begins the text of Status.Warning on a leader that a member has refused with ErrLostWrites.
 const LostWritesNote = "lacks acknowledged writes"
 
-// silentHeartbeats is how many heartbeat timeouts without a leader make a node compare logs again. An ordinary
-// election takes fewer, and is spared that round trip.
+// silentHeartbeats is how long a node must be without a leader before it compares logs again, in multiples of nearPatience.
+// An ordinary election takes less time, and is spared that round trip.
 const silentHeartbeats = 10
 
 // historyGuard checks the requests of leaders against the commit mark. It belongs to the goroutine that receives from peers.
@@ -101,7 +101,7 @@ func (g *historyGuard) hear() {
 // leads notes that this node is the leader. Any goroutine may call it.
 func (g *historyGuard) leads() { g.heard.Store(int64(g.n.clock.source.Mono())) }
 
-// refuse stops the node if there is a conflict. It waits for a heartbeat timeout, in which the leader learns why.
+// refuse stops the node if there is a conflict. It first waits for n.patience(), so that the leader can learn why.
 func (g *historyGuard) refuse(mark *commitMark, leader []byte, conflict string) {
 	if conflict == "" {
 		return

@@ -36,7 +36,8 @@ func checkAccess(dir string) error {
 
 func tryOpen(path string) error {
 	mode := os.O_RDONLY
-	// Only these files are changed in place, and so must be writable. The others are replaced as a whole.
+	// These files are changed in place, and so must be writable. The reserve and the file of large values are changed in place
+	// too, but are only checked for reading here.
 	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" || filepath.Base(path) == markFileName {
 		mode = os.O_RDWR
 	}

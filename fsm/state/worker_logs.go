@@ -164,7 +164,7 @@ func (b *Board) AttemptLog(key string, generation uint64) *boardpb.AttemptLog {
 	return v
 }
 
-// PutAttemptLog stages the record of an attempt that its item lists.
+// PutAttemptLog stages a record of logTable: the log of an attempt, or a record of another kind (see idOfLog and TrimLogs).
 func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 	v.Key = strings.Clone(v.Key) // it may point into the record of a lease
 	logTable.put(x, idOfLog(v), v, false)

@@ -14,7 +14,9 @@
 //	cancel.go, retry.go, edit.go     the three commands on items
 //	outdated.go                      the items that have used a result which a retry discards
 //	carryon.go                       the steps after the first, and their counts
+//	parts.go                         the wait for the next part of a long list of keys
 //	rules.go                         setting a rule, and serving the claims that waited for it
+//	budgets.go                       setting a rule's budgets, and the estimated costs of one job
 //
 // A long list of keys travels in parts of 1,024, and the client sends each part. Under a hook, a step has 128 items. In
 // both cases, claims wait up to 5 s for the client to send the next part or step.

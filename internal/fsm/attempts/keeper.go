@@ -7,9 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
-// RestartWaitForKeeper is called when a parked item is retried. If a host has kept the output of the item's last job, the
-// item waits for a worker on that host, so that the job need not run again. That wait begins now, however long the item
-// was parked. After a new note or input the kept output is of no use, so there is no wait.
+// RestartWaitForKeeper is called when a parked or cancelled item is retried. If a host has kept the output of the item's last
+// job, the item waits for a worker on that host, so that the job need not run again. That wait begins now, however long ago the
+// job ended. After a new note or input the kept output is of no use, so there is no wait.
 func RestartWaitForKeeper(x *state.Txn, l *boardpb.Lease, note string) {
 	if !x.AtLevel(state.Level6) || len(l.Previous) == 0 {
 		return
