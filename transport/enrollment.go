@@ -31,7 +31,8 @@ const (
 var ErrClusterUnreachable = invite.ErrUnreachable
 
 // Enrollment makes a node manage its own certificates, in place of Config.TLS. Once the node's data directory holds a certificate
-// authority ("authority" below), Init and JoinString change nothing.
+// authority ("authority" below), Init changes nothing. Once the node is a member, it no longer presents JoinString, but it
+// refuses to start with a string of another cluster.
 type Enrollment struct {
 	Init       bool          // found a cluster with a new certificate authority
 	JoinString string        // join the cluster that made this string
@@ -136,8 +137,9 @@ func unreadableRecord(dataDir string, err error) error {
 	return &node.DirError{Dir: dataDir, What: err.Error(), Cause: err, Hint: hint}
 }
 
-// ensureAuthority joins or founds a cluster, unless the node is enrolled already. It returns the record that holds from then on.
-// The invitation is empty if there is no join string. member says that the data directory belongs to a cluster.
+// ensureAuthority joins or founds a cluster, unless the node is enrolled already. An enrolled node that is no member yet joins
+// again if it has a new join string. ensureAuthority returns the record that holds from then on. The invitation is empty if there
+// is no join string. member says that the data directory belongs to a cluster.
 func (s *Server) ensureAuthority(ctx context.Context, in invite.Invitation, record enroll.Record, member bool) (enroll.Record, error) {
 	store := enroll.Store(s.cfg.DataDir)
 	credential, _, _ := SplitToken(in.Token)

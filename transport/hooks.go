@@ -11,7 +11,8 @@ import (
 )
 
 // Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for each call and before the
-// call goes anywhere else, so every node needs the same ones. A nil hook costs nothing.
+// call goes anywhere else, so every node needs the same ones. BeforeWrite is asked again, up to three more times, if the file
+// that a call edits has changed meanwhile. A nil hook costs nothing.
 //
 // A hook must return when its context ends, which is after one second. It may be called concurrently, and must not change its
 // argument. A work batch bundles several commands of a worker, called its steps; a hook gets each step as a command of its own.
@@ -20,7 +21,7 @@ type Hooks struct {
 	// returns "" to allow the command, or else the reason for rejecting it, which the author is shown. An error or a late answer
 	// rejects the command too. A txn that edits a part of a file is always rejected, because the hook could not see the result.
 	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
-	// AfterRead is told of everything that shows a caller what the board holds, except an operator's export. It cannot refuse
+	// AfterRead is told of everything that shows a caller what the board holds, except an export or a snapshot. It cannot refuse
 	// anything.
 	AfterRead func(context.Context, *Exchange) error
 	// StepsAtOnce is how many steps of one work batch a hook gets at the same time; 0 is all of them. Set it

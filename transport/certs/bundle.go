@@ -6,7 +6,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// WriteBundle writes this authority's certificate, without its key, to a file. A client with that file trusts only this authority.
+// WriteBundle writes this authority's certificate, without its key, to a file. While one authority replaces another, it writes
+// the certificates of both. A client with that file trusts no other authority.
 func (a *Authority) WriteBundle(path string) error {
 	if err := platform.MakeDirs(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -14,7 +14,8 @@ import (
 
 // ChooseAddress returns the IP address that a node advertises when it was told none. last is the address of its previous start,
 // and stays as long as the machine has it. Otherwise ChooseAddress takes the local address of the first route that exists: to
-// last, to one of the members, or to the internet. It returns 127.0.0.1 on a machine without a network.
+// last, to one of the members, or to the internet. Without such a route it returns last, or else an address of the machine, or
+// else 127.0.0.1. It ignores last if that is a loopback address.
 func ChooseAddress(ctx context.Context, last string, members []string) string {
 	if ip, err := netip.ParseAddr(last); err == nil && !ip.IsLoopback() {
 		// The route to an address of this machine starts at that same address. The port does not matter, since nothing is sent.

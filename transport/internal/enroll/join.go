@@ -41,7 +41,7 @@ func (notAdmittedError) Is(target error) bool { return target == invite.ErrUnrea
 
 // AskToJoin presents a join string to its cluster, which the string identifies by a hash of the certificate authority. describe
 // builds the request. It gets the endpoint that has answered, because this machine's own address depends on the route to that
-// endpoint. The error is a *RefusedError, or matches invite.ErrUnreachable.
+// endpoint. Unless ctx has ended, the error is a *RefusedError, or matches invite.ErrUnreachable.
 func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via string) *wirepb.AdmitRequest, dial invite.Dialer,
 	logger hclog.Logger) (*wirepb.AdmitResponse, error) {
 	all := in.Endpoints

@@ -103,8 +103,8 @@ func (f *BoardFace) Watches(stream grpc.BidiStreamingServer[wirepb.WatchesReques
 	return refusal.StatusOf(refused, f.Member.Leader())
 }
 
-// Export streams a whole board. It is for operators, because it holds what no other read shows, such as the answers that the
-// board remembers for retries.
+// Export streams a whole board. It takes the role operator or backup, because it holds what no other read shows, such as the
+// answers that the board remembers for retries.
 func (f *BoardFace) Export(request *wirepb.ExportRequest, stream grpc.ServerStreamingServer[wirepb.ExportResponse]) error {
 	actor, refused := f.Auth.ResolveActor(stream.Context())
 	if refused == nil {

@@ -31,7 +31,7 @@ import (
 )
 
 const (
-	clusterTimeout = 10 * time.Second // of an operator's call that names no deadline
+	clusterTimeout = 10 * time.Second // bounds a change of the members or the leader, even if the caller allows more time
 	snapshotChunk  = 256 << 10
 )
 

@@ -179,7 +179,7 @@ func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) b
 	return n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
 }
 
-// Drain refuses new requests, and waits until the running ones have answered or ctx ends.
+// Drain refuses new requests, and waits until the running ones have answered or ctx ends, but at most twice httpDrainTime.
 func (p *Port) Drain(ctx context.Context) {
 	if p == nil {
 		return

@@ -253,7 +253,8 @@ func (f *Forwarder) stream(kind int, to string, term uint64) (*forwardStream, er
 	return s, nil
 }
 
-// Heard tells the forwarder who leads now. It ends the pending commands to any other node.
+// Heard tells the forwarder who leads now. It ends the current streams to any other node or of an older term, and with them
+// their pending commands.
 func (f *Forwarder) Heard(leader string, term uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
