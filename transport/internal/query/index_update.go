@@ -23,7 +23,7 @@ type update struct {
 
 	roundBytes int // after reading this many bytes of values, the round ends with the current key
 	read       int
-	err        error // of the writer
+	err        error // of the writer, or of reading a value from disk
 }
 
 // mergeSpeed is how many bytes are merged in the time that one byte of text is indexed.

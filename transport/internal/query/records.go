@@ -163,7 +163,8 @@ func (s *records) isCurrent(ref state.Ref) bool {
 	return items.Find(ref.Number) < items.Find(ref.Number+1) // Find returns the first index at or above a version
 }
 
-// copiesDeleted tells whether e is the input of a triggered item whose cause has been deleted.
+// copiesDeleted tells whether e is the input of a triggered item whose cause has been deleted. It is false for a reader who may
+// not see the cause, because that reader gets the input without the copy.
 func (s *records) copiesDeleted(e *boardpb.Entry) bool {
 	cause, deleted := deletedCause(s.b, e)
 	return deleted && s.b.Scope().Reaches(cause.Key)

@@ -108,8 +108,8 @@ func MayWatch(view *state.View, actor *boardpb.Actor, request *wirepb.WatchReque
 	return board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns})
 }
 
-// ShownCluster is the cluster's record as a caller may see it. An operator gets the credentials within its own scope, everybody
-// gets their own, and nobody gets the hash of a secret.
+// ShownCluster is the cluster's record as a caller may see it. A caller with the role operator or backup gets the credentials
+// within its own scope, everybody gets their own, and nobody gets the hash of a secret.
 func ShownCluster(view *state.View, actor *boardpb.Actor) *boardpb.ClusterRecord {
 	if len(view.Cluster().Credentials) == 0 {
 		return view.Cluster()

@@ -19,8 +19,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Read answers one query. The answer is a pure function of one View, and names the rev of the board in it. A refusal is in its
-// field Failure.
+// Read answers one query. The answer comes from one View, and names the rev of the board in it. A refusal is in its field
+// Failure.
 func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	gate := s.inFlight
 	if query.WaitOf(request) > 0 {

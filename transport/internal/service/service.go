@@ -68,8 +68,9 @@ func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.
 const WaitForLeader = 100 * time.Millisecond
 
 // Apply proposes one command for a caller. It returns the Result, or says that the command was not done, or that its outcome is
-// unknown. It waits for a leader and a majority for at most limits.UnavailableAfter, and never longer than the context. A claim
-// that may wait for its keys can take all of the context's time.
+// unknown. It waits for a leader and a majority for at most limits.UnavailableAfter, unless a slow link is still carrying the
+// command, and never longer than the context. A command that may wait on the board (WaitOf) or run as a job (applyJob) can take
+// all of the context's time.
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	c := request.GetCommand()
 	dropOverlappedDefaults(c)
