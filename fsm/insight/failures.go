@@ -86,7 +86,7 @@ func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	}, nil
 }
 
-// GroupOf returns the id of an item's FailureGroup, or "" if its last attempt has not failed.
+// GroupOf returns the id of an item's FailureGroup, or "" if lastFailure finds no failure for the item.
 func GroupOf(l *boardpb.Lease) string {
 	f, failed := lastFailure(l)
 	if !failed {

@@ -17,7 +17,7 @@ const (
 // Window is the time that an answer covers, in Unix milliseconds. It begins just after FromMs.
 type Window struct {
 	FromMs, NowMs int64
-	Truncated     bool // it is shorter than was asked for, because older events are gone
+	Truncated     bool // it is shorter than was asked for, because older events are gone or too many to walk
 }
 
 func newWindow(b *state.Board, lengthMs, nowMs int64) (Window, *boardpb.Result) {

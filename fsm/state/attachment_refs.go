@@ -14,7 +14,7 @@ import (
 // a restore and a deleted board need no bookkeeping. A sweep, which is the command that removes unused files, can
 // therefore ask who uses a file at the moment when it is applied.
 
-// areSoundFiles checks a list of files that was loaded. A stored record holds no tickets, which are secrets.
+// areSoundFiles checks a list of files that was loaded. The list must hold no tickets, which are secrets.
 func areSoundFiles(files []*boardpb.Attachment) bool {
 	return filelist.Check(files) == "" && !slices.ContainsFunc(files, func(a *boardpb.Attachment) bool { return a.Ticket != "" })
 }

@@ -60,9 +60,9 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
-// stripLevel2 removes the bookkeeping of level 2 from a record. It returns r if there is none, nil if the record consists of
-// nothing else, and otherwise a copy. It never changes r, whose contents belong to the live state. Leases and entries are most
-// of a board, so it inspects them without reflection.
+// stripLevel2 removes the bookkeeping of level 2 from a record. It returns nil if the record consists of nothing else, and a
+// copy if it removes a part. Otherwise it returns r or a copy. It never changes r, whose contents belong to the live state.
+// Leases and entries are most of a board, so it inspects them without reflection.
 func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:

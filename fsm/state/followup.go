@@ -17,7 +17,8 @@ import (
 // of follow-up allows for them.
 //
 // Other boards go on between the log entries of such a change. On its own board:
-//   - Renewals, completions, failures, plain posts and writes outside the queue go on.
+//   - Renewals, completions, failures, plain posts and writes outside the queue go on. But a post or write that matches a
+//     trigger waits while the items of earlier firings are being posted (see trigger.PutOff).
 //   - These calls wait: claims of items, waits of jobs, steering (cancel, retry and edit), opening and finishing a queue, purges,
 //     deletions of items and results, posts with --needs, --after or --child, forking, closing, and changing settings.
 //     A call that times out meanwhile answers unavailable, and has done nothing.
@@ -218,8 +219,8 @@ func (x *Txn) advanceTogether(advancing []*boardpb.FollowUp) {
 	changed.put()
 }
 
-// changeRev is the rev to record when an item's status changes. A commit of follow-ups emits no event, and so gets no new rev.
-// It uses the board's current one.
+// changeRev is the rev to record when an item's status changes. While x.settling is set, a commit of follow-ups emits no event,
+// and so gets no new rev. It uses the board's current one.
 func (x *Txn) changeRev() uint64 {
 	if x.settling {
 		return x.Head()

@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps three sorted indexes, or orders, that are derived from leases: the deadlines of the cluster, the deadlines of
-// each board, and the leases that each loop (a client's session) holds.
+// each board, and the leases that each loop (a client's session) holds. The end of a delay also goes into a fourth, State.delays.
 
 // leaseDeadline is when the board must act on a lease record by itself: when a held lease runs out, or a delay ends.
 func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
