@@ -22,8 +22,9 @@ import (
 
 // TransferOptions are the options of uploads and downloads.
 type TransferOptions struct {
-	// OnProgress hears how many bytes of a file have arrived. The number never falls, and it reaches total once, when the
-	// file is whole. One upload or download never makes two calls at the same time, even for different files.
+	// OnProgress hears how many bytes of a file have arrived. The number reaches total once, when the file is whole. It falls
+	// only if a Lease repeats a failed upload, as [Lease.UploadDir] does. One upload or download never makes two calls at the
+	// same time, even for different files.
 	OnProgress func(name string, done, total int64)
 }
 

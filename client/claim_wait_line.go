@@ -78,8 +78,8 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	}
 }
 
-// claimWithin is the path of every claim. It first claims without waiting, because the grant to a waiting claim takes
-// another commit to confirm. It waits only if that answer shows that waiting can help.
+// claimWithin is the path of Claim, ClaimAll and ClaimNext. It first claims without waiting, because the grant to a waiting claim
+// takes another commit to confirm. It waits only if that answer shows that waiting can help.
 func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
 	if wait > 0 && stringFrom(ctx, identityKey) != "" { // only one claim may go under the caller's key
 		return l.waitOnBoard(ctx, work, cmd, wait)

@@ -21,7 +21,8 @@ import (
 // ProfileConfig returns the endpoints, authorities and token that `raftboard login` saved under a name. The name "" means
 // the profile of RAFTBOARD_PROFILE, or else the current one. Dial never reads a profile by itself.
 // A running client takes over a new login to the same cluster. After a logout, or a login to another cluster, it keeps what it has.
-// Unless you replace the endpoints or the token, the client also saves the addresses of new nodes in the profile.
+// Unless you replace the endpoints or the token, the client also saves the addresses of new nodes in the profile. It does so
+// only if the login has used a node's own address, and not just that of a proxy.
 func ProfileConfig(name string) (Config, error) {
 	store := profile.UserStore()
 	named := cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable)))

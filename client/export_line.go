@@ -30,7 +30,8 @@ func splitExportLine(text []byte) (members map[string]json.RawMessage, value []b
 	return members, nil, err
 }
 
-// unquoteValue reads a JSON string as package json writes it. It returns nil for any other spelling.
+// unquoteValue reads a JSON string as package json writes it. It returns nil if the text is not one quoted string, or has an
+// escape that Go lacks, such as \/.
 func unquoteValue(quoted string) []byte {
 	rest, opens := strings.CutPrefix(quoted, `"`)
 	if !opens || !utf8.ValidString(rest) {

@@ -152,8 +152,9 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 		err = post(ctx, holder.writes)
 		return total, ofAllCommands(ctx, err)
 	}
-	// A short list is posted without a loop (a session on the board), because opening and closing one would triple its commits. The
-	// client then makes an idempotency key for the write. If the board has no room for another key, a loop is used after all.
+	// With Afresh and without WaitForRoom, a short list is posted without a loop (a session on the board), because opening and
+	// closing one would triple its commits. The client then makes an idempotency key for the write. If the board has no room for
+	// another key, a loop is used after all.
 	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems {
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {

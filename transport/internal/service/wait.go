@@ -14,7 +14,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// MaxHeld bounds the calls that this node keeps open for waiting claims. They do not count against the limit on calls in flight.
+// MaxHeld bounds the calls that this node keeps open for waiting commands, waiting reads and background jobs. While they wait,
+// they do not count against the node's limit on calls in flight.
 const MaxHeld = 16_384
 
 // answerEarly is how long before its deadline a held call is answered, so that the answer arrives.

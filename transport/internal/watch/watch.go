@@ -74,7 +74,7 @@ type watch struct {
 }
 
 // ServeWatch runs one watch until it is cancelled or cut off. send writes to the stream, and is called from one goroutine. The
-// Result says why the watch ended, and its rev is where to resume. It is nil if the caller went away.
+// Result says why the watch ended, and its rev is where to resume. It is nil or empty if the caller went away.
 func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest,
 	send func(*Sending) error) *boardpb.Result {
 	if refused := s.Member.NotDraining(); refused != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // withBBR lets a TCP connection switch to the congestion control BBR when packet loss slows what this node sends. The choice
-// affects only the sending side, so both ends of a connection make it.
+// affects only the sending side, so both ends of a gRPC connection make it. On the Raft port, only the end that dials does.
 func (w *Wire) withBBR(conn net.Conn) net.Conn {
 	return platform.WithBBROnLoss(conn, func(err error) {
 		w.noBBR.Do(func() {
