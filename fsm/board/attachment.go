@@ -146,7 +146,7 @@ func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
 	return l.GetHasAttachments() || slices.ContainsFunc(l.GetNeeds(), resultHasFiles) || slices.ContainsFunc(l.GetAfter(), resultHasFiles)
 }
 
-// explainFiles words the refusals about files. The message is empty for any other answer.
+// explainFiles words the refusals about files. It passes any other answer on to explainSteering.
 func explainFiles(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == boardpb.FieldAssigned && r.Holder == newerWorkers:

@@ -41,8 +41,8 @@ var (
 		}})
 )
 
-// acknowledge answers the commands Lead and Tick, which have nothing to do here. They take effect through the time stamp of
-// their log entry, which only package fsm sees.
+// acknowledge answers the commands Lead and Tick, which have nothing to do here. Package fsm does their work: it records a
+// new leader, advances the time, and goes on with follow-ups and the running job.
 func acknowledge[O any](*state.State, *boardpb.Command, O) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
@@ -77,7 +77,7 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 }
 
 // putNode records a node, or its new addresses. A name belongs to one id, and a removed
-// id never returns.
+// id cannot return until dropNode has forgotten it.
 func putNode(s *state.State, _ *boardpb.Command, o *boardpb.NodePut) *boardpb.Result {
 	n := o.Node
 	if n.GetId() == "" || n.GetName() == "" {

@@ -40,7 +40,8 @@ func changesManyItems(c *boardpb.Command) bool {
 }
 
 // ReadsStatuses tells whether the answer to the Txn's command depends on which items are blocked or needed. A holder's
-// commands about its own item never depend on that, except for a wait for other items.
+// commands about its own item never depend on that, except for a delete, a wait for other items, and the commands that post or
+// repeat its children.
 func ReadsStatuses(x *state.Txn) (reads bool) {
 	c := x.Command()
 	eachOperation(c, func(_ *descriptor, o any) {

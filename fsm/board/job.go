@@ -46,7 +46,8 @@ func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result
 	if isFirstCall := s.Job().GetCommand() != c; isFirstCall {
 		return runAsJob(s, c)
 	}
-	// Do all the steps of the build that are left. The ticks in the log drive the job, so a node that has applied them all has none left.
+	// Do all the steps of the build that are left. The leader finishes the job once its own build is complete, so another node has
+	// steps left only if it counts the work differently.
 	scratch, r := s.Prepare(math.MaxUint64, builder(c))
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r

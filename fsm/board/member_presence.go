@@ -7,8 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A member is an agent that the board lists by name. It is present while it has an active loop (a session), and gone
-// otherwise. This file updates that flag when loops begin and end.
+// A member is an agent that the board lists by name. It is marked as gone when one of its loops (sessions) ends and it has
+// no active loop left. A silent loop that still holds leases has not ended yet. This file updates that flag when loops become
+// active and when they end.
 
 // LastCallWallMs is the wall time of a loop's last command or keepalive.
 func LastCallWallMs(now interface {

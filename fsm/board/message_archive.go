@@ -71,7 +71,8 @@ func RoomForDigest(x *state.Txn, key string, need, covered uint64) *boardpb.Resu
 	return r
 }
 
-// explainArchive words the refusals of this file, and leaves any other alone.
+// explainArchive words the refusals of this file. It also adds hintArchive to the hint if a board is full, or if a message does
+// not fit into a budget of the cluster.
 func explainArchive(r *boardpb.Result) {
 	_, isMessage := state.MessageOf(r.Key)
 	switch {

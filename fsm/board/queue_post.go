@@ -367,7 +367,7 @@ const (
 	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
 )
 
-// explainQueue words those refusals. The message is empty for any other answer.
+// explainQueue words those refusals. It asks explainSuspension first, and passes any other answer on to explainFiles.
 func explainQueue(r *boardpb.Result) (message, hint string) {
 	if message, hint = explainSuspension(r); message != "" {
 		return message, hint

@@ -34,9 +34,9 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
 	isFirstRealStep := !o.DryRun && o.After == ""
-	// An item that is posted to run after a pattern waits until at least one item has matched that pattern. Removed items
-	// normally still count as matches. EndRun makes the purged items stop counting, so that the next run of a pipeline does not
-	// start early.
+	// An item that is posted to run after a pattern waits until at least one item has matched that pattern. Items that
+	// retention has removed still count as matches, but from feature level 4 on, purged ones do not. EndRun makes the former
+	// stop counting too, so that the next run of a pipeline does not start early.
 	if isFirstRealStep && (o.State == done || o.Cancelled) {
 		alsoDone := o.State == done
 		x.EndRun(pattern, x.Wall()-o.OlderThanMs, alsoDone)

@@ -59,7 +59,7 @@ func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation 
 }
 
 // CheckRequeue refuses to bring back an item that could not run: it has lost its input or a prerequisite, or would
-// wait for itself.
+// wait for itself. It also refuses a job's retry of an item that max_rounds has parked.
 func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *boardpb.Result {
 	if l.State == done && lostInput(x, l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key, Field: fieldInput}
