@@ -40,7 +40,9 @@ import { hasFiles, uploadOutputs } from "./uploads.js";
 import { Waits } from "./waits.js";
 
 const FILES_DELAY_MS = 10_000;
-const RUNNING_STEPS_MS = 60_000; // The least time for a failed job's steps to finish. The lease may be shorter than a call of a model.
+// The least time for a failed job's steps to finish, unless the option ttlMs is set.
+// The lease may be shorter than a call of a model.
+const RUNNING_STEPS_MS = 60_000;
 /** After a wait has suspended a job, the next job starts at most this much later, so that a `finally` can free what that job needs. */
 const UNWINDING_MS = 1000;
 const HAS_OUTPUTS = "the files in job.outputDir would be lost: write them after the last wait";

@@ -57,7 +57,10 @@ function checkText(argument: unknown, example: string): void {
   if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
 }
 
-/** A client of one board. Every call that does not succeed throws a RaftboardError, also after a conflict. */
+/**
+ * A client of one board. A call that does not succeed throws a RaftboardError, also after a conflict.
+ * A wrong argument may throw a TypeError or a RangeError instead.
+ */
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;

@@ -60,7 +60,10 @@ export class Dialer {
     }).finally(() => clearTimeout(timer));
   }
 
-  /** The head start is short only if the certificate is verified. Otherwise a proxy that answers in the node's place could win. */
+  /**
+   * There is no head start if the node was last reached through the proxy. Otherwise it is short only if the certificate is
+   * verified, because without that check a proxy that answers in the node's place could win.
+   */
   #headStartMs({ rejectUnauthorized }: DialOptions): number {
     if (this.lastWay === "proxy") return 0;
     const verifies = this.secure && rejectUnauthorized;

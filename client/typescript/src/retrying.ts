@@ -1,5 +1,5 @@
-// The board decides when a failed item is tried again. This file checks the option retryForMs, and tells the user which items wait
-// and until when.
+// With the option retryForMs, the board decides when a failed item is tried again. Without it, the worker chooses the pause.
+// This file checks that option, and tells the user which items wait and until when.
 import { BEST_EFFORT, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer, WorkOptions } from "./types.js";
