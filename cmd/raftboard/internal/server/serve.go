@@ -271,7 +271,7 @@ func (f *serveFlags) openHooks() (end func(), err error) {
 	return end, nil
 }
 
-// logger writes to stderr: for people on a terminal, JSON elsewhere.
+// logger writes to stderr. With the format auto, it writes text on a terminal, and JSON elsewhere.
 func (a *app) logger(level, format string) (hclog.Logger, error) {
 	if !slices.Contains([]string{"trace", "debug", "info", "warn", "error"}, level) {
 		return nil, exitcode.Usagef("--log-level info", "--log-level %q is none of trace, debug, info, warn, error", level)
@@ -381,7 +381,7 @@ func endError(err error) error {
 	return err
 }
 
-// serverState is one line about the node: "leader, term 4, applied 1812".
+// serverState is one line about the node: "leader, term 4, applied 1812, 3 voters".
 func serverState(s *transport.Server) string {
 	n := s.Node()
 	if n == nil {

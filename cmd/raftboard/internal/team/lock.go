@@ -120,7 +120,7 @@ func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 }
 
 // lockOptions ties the lock to the item of the surrounding `raftboard run` or `raftboard work`, so that it ends with the item's lease.
-// Outside a job, or if the caller has turned to another board or loop (a session on the board), the lock gets a duration instead.
+// Outside a job, or if the caller has turned to another loop (a session on the board), the lock gets a duration instead.
 func (a *app) lockOptions(f lockFlags, defaultTTL time.Duration) client.LockOptions {
 	key := cli.Getenv("RAFTBOARD_KEY")
 	generation, _ := strconv.ParseUint(cli.Getenv("RAFTBOARD_GENERATION"), 10, 64)

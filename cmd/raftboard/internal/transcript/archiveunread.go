@@ -40,8 +40,8 @@ func (p *plannedMail) add(row *wirepb.ProjectRow) {
 	}
 }
 
-// recipients lists the agents that the planned messages mention or reply to. It leaves out "human", because people read the open
-// questions and have no inbox.
+// recipients lists the agents that the planned messages mention or reply to. It leaves out "human", because warnOfUnread counts
+// the open questions to that name separately.
 func (p *plannedMail) recipients(ctx context.Context, b *client.Board) (map[string]bool, error) {
 	names := maps.Clone(p.mentioned)
 	for parent := range p.parents {

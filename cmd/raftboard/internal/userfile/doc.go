@@ -3,5 +3,5 @@
 //
 // The name "-" is standard input or output. A document that a command interprets may have a byte order
 // mark, while data that a command stores is read byte for byte. A new file appears only when it is
-// complete and synced, and only Edit replaces somebody else's. Errors carry an exit code and a hint.
+// complete and synced, and only Edit and Replace overwrite an existing one. Errors carry an exit code and a hint.
 package userfile

@@ -57,8 +57,8 @@ func create(path, ifTaken string, c Content, publish func(temp, path string) err
 	})
 }
 
-// Replace writes a newer version of a file that this command has created. After a failure, the older
-// version is still there.
+// Replace overwrites a file that this command has created, or that the user has asked to replace. After a failure,
+// the older version is still there.
 func Replace(path string, c Content) error {
 	return writeBeside(path, c, platform.Rename)
 }
