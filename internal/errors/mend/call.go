@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/keys/keyset"
 )
 
-// Patience is the time limit for the reads that Of makes, because a correction is not worth a long wait.
+// Patience is the time limit that a caller should put on the context of Of, because a correction is not worth a long wait.
 const Patience = 3 * time.Second
 
 // A Verb is what a call does with its key.

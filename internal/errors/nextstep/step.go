@@ -82,7 +82,7 @@ func (s Step) HTTP() string {
 	return hint.HTTP(hint.Fill(s.http, s.argument))
 }
 
-// Tool words the step for a model. It ends with the tool to call. wordTool says what the model calls each tool;
+// Tool words the step for a model. It usually ends with the tool to call. wordTool says what the model calls each tool;
 // if it is nil, the tools keep their names.
 func (s Step) Tool(wordTool func(tool string) string) string {
 	if wordTool == nil {

@@ -12,7 +12,7 @@ type Flag bool
 // Type implements pflag.Value.
 func (f *Flag) Type() string { return "bool" }
 
-// IsBoolFlag tells pflag that it needs no value.
+// IsBoolFlag makes pflag leave a default of false out of the help. To make the value optional, the caller must set NoOptDefVal.
 func (f *Flag) IsBoolFlag() bool { return true }
 
 func (f *Flag) String() string { return strconv.FormatBool(bool(*f)) }

@@ -55,7 +55,7 @@ func (e *waitError) Unwrap() error { return e.error }
 
 // TellWorker tells the worker how a "raftboard post" or "raftboard step" inside its job has ended, even if the error is a
 // mistake in the flags. Call it once the error has been printed. After a wait that gave no results, it does not return,
-// because the shell would go on to its next line.
+// because the shell would go on to its next line. It does return if no worker would end the job for that wait (see endJob).
 func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, args []string, err error) {
 	switch cmd.CommandPath() {
 	case "raftboard post":

@@ -155,7 +155,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			}
 			// These options are for agents. The board slows the worker down if it fails several items in a row. And each
 			// item gets a loop (a session on the board) of its own, so that the locks that its job leaves behind end with
-			// it.
+			// it. Under --git, each item gets its own loop whatever the command is.
 			opts.BackOffAlone = runner.RequireFinish
 			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1]) || git.Name != ""
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
