@@ -1,4 +1,4 @@
-"""Sends the amounts of `lease.add` to the board one by one, and lets the board sum them up.
+"""Sends the amounts of `lease.add` to the board as increments, and lets the board sum them up.
 
 A lease that came from another process needs this. Other reports carry the attempt's totals, but the new holder does
 not know what the earlier one has added.

@@ -80,7 +80,7 @@ class RateLimited(Error):
 
 
 class Unavailable(Error):
-    """No node answered in time. This is always either NotDone or UnknownOutcome."""
+    """No node answered in time, or the store for files is unavailable. This is always NotDone or UnknownOutcome."""
 
 
 class NotDone(Unavailable):

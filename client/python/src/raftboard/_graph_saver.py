@@ -80,6 +80,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
         Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
         A new input needs a new thread. With the same thread, a board from `connect` raises ValueError, and others warn.
+        If a later attempt at an item resumes one of the item's threads with another input, every board only warns.
         """
         with self._explaining_recursion_limit():
             return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))

@@ -113,7 +113,7 @@ class Hold:
         self.renewed = sent  # When the claim or renewal was sent. The board began to count the ttl no earlier.
         self.expires = sent + self.ttl
         self.limit_at = now() + grant["time_limit_in_ms"] / 1000 if grant.get("time_limit_in_ms") else math.inf
-        self.halted: Future[None] = Future()  # The board has said that the job must stop.
+        self.halted: Future[None] = Future()  # Done once the board, the worker or a wait says that the job must stop.
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         # What is "unfit" can never be stored. Every attempt would meet the same error, so that parks the item.

@@ -31,7 +31,7 @@ MAX_POSTPONEMENT = 3600.0
 
 
 class Outage:
-    """Adds up the time that a worker has wasted on failed transfers since a transfer last succeeded.
+    """Adds up the time that a worker has wasted on failed transfers since it last completed an item with files.
 
     Items with files are delayed for twice that time, so that they do not starve the other items.
     """
