@@ -423,7 +423,7 @@ func (a *attempt) setUp(ctx context.Context) error {
 	return err
 }
 
-// shell runs --setup or --check.
+// shell runs --setup, --check or a Git hook in the work tree.
 func (a *attempt) shell(ctx context.Context, name, line string) error {
 	if line == "" {
 		return nil

@@ -47,7 +47,7 @@ func (t *tree) noteIgnored(ctx context.Context) error {
 	return err
 }
 
-// wasIgnored tells whether noteIgnored has recorded a path, or a directory above it.
+// wasIgnored tells whether t.Ignored has a path, or a directory above it.
 func (t *tree) wasIgnored(path string) bool {
 	i, found := slices.BinarySearch(t.Ignored, path)
 	if found || i == 0 {

@@ -47,7 +47,7 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 
 // tryLock locks paths within dir. busy says that another attempt is in the way, so that the caller should wait. If the
 // obstacle is a lock on all paths of the board, tryLock returns neither a lock nor busy: such a lock keeps others off
-// the files, and must not stop landing.
+// the files, and must not stop landing. It also returns neither if waiting would deadlock.
 func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
 	opts.Literal = true
 	lock, res, err := a.Lease.Loop().Lock(ctx, paths, opts)

@@ -17,7 +17,7 @@ import (
 // tree is a linked Git work tree, as "git worktree add" makes one. Its exported fields are written to a record in .git,
 // from which another worker can save the work and remove the tree if this worker dies.
 type tree struct {
-	// Dir is never used again, because a command that has lost its lease may still write there.
+	// No later tree reuses Dir, because a command that has lost its lease may still write there.
 	Dir      string            `json:"dir"`
 	Attempt  attemptID         `json:"attempt"`
 	Ref      string            `json:"ref"`                // the Git ref under which work that does not land is saved
@@ -26,7 +26,7 @@ type tree struct {
 	Branches map[string]string `json:"branches"`           // the clone's branches before the command ran
 	Settings []string          `json:"settings,omitempty"` // the files that came from the user's checkout
 	SetUp    [2]string         `json:"set_up"`             // the Git trees before and after the setup
-	Ignored  []string          `json:"ignored,omitempty"`  // the files and directories of the setup that Git ignored
+	Ignored  []string          `json:"ignored,omitempty"`  // the paths of the setup that Git ignored, and nested work trees
 	Checkout map[string]string `json:"checkout,omitempty"` // what a post-checkout hook has written: mode and object by path
 	OfWork   []string          `json:"of_work,omitempty"`  // files that the setup has written, and that belong to the earlier work
 	Merged   []string          `json:"merged,omitempty"`   // the commits that the work has merged, which are its further parents

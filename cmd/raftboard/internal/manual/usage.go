@@ -104,7 +104,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 		})
 	}
 	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
-		// The user may have typed a flag of another tool. row.Ours is our equivalent, or empty if none is needed.
+		// The user may have typed a flag of another tool. row.Ours is our equivalent, or empty if no flag of ours replaces it.
 		if row, known := guess.FlagOf(cmd, unknown.GetSpecifiedName()); known {
 			hint = cmd.CommandPath() + " --help"
 			if row.Ours != "" {
