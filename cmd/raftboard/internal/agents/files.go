@@ -26,8 +26,8 @@ raftboard files view /shared_memory/log.txt`},
 		a.filesDeleteCommand(), a.filesRenameCommand(), a.filesNoticeCommand(), a.filesInstructionsCommand())
 }
 
-// file sends an operation on shared files, and prints the board's answer. That text ends with a list of the files that
-// others have changed.
+// file sends an operation on shared files, and prints the board's answer. With --loop, the answer to an edit ends with a list
+// of the changed files that the loop has not seen.
 func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
 	r, err := a.remote.Apply(ctx, cmd)
 	if err != nil {

@@ -229,7 +229,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	cmd := &boardpb.Command{}
 	if isPlain && hasNamespace {
 		cmd.Op = set
-		// Name the job that posts, if there is one. The client does that by itself only for an enqueue.
+		// Name the job that posts, if there is one. The client always does that for an enqueue, but not for a set.
 		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY")
 	} else {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}

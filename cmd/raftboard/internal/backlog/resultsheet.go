@@ -88,7 +88,7 @@ func (c *valueColumns) cells(value []byte) ([]string, error) {
 }
 
 // resultSheet prints results as CSV. Its header is the union of their fields, so it must learn
-// every item before it prints one.
+// every item before it prints one. With --follow it learns none, and each result stays whole in one column.
 type resultSheet struct {
 	out             *render.Printer
 	flags           resultFlags

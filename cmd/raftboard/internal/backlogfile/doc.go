@@ -15,7 +15,8 @@
 // The package does not talk to a board. An error names its line, and every guess that could change
 // the items is reported in File.Notes. Where a wrong guess would lose rows, the file is refused (ambiguous.go).
 //
-// UTF-16 and UTF-32 are known by their byte order mark, and other text that is not UTF-8 is read as Windows-1252. Empty
+// UTF-16 and UTF-32 are known by their byte order mark, and UTF-16 also by its zero bytes. Other text that is not UTF-8 is
+// read as Windows-1252, unless it also has valid multi-byte characters: then it is refused as damaged UTF-8. Empty
 // rows, a repeated header and a Markdown table's rule are skipped. Spaces around cells stay in the value, unless the
 // header has them too, and a line break inside a cell becomes LF. Python's NaN becomes null, and its infinities become
 // strings.

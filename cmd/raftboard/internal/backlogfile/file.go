@@ -16,7 +16,8 @@ type File struct {
 	Format Format
 	Notes  []string // guesses that the user should see
 	Losses []string // the notes that tell of data which was changed or left out
-	// KeyOfID makes the key of an item that is not in the file. It is nil if an id is not enough for that.
+	// KeyOfID makes the key of an item that is not in the file. It is nil if an id is not enough for that,
+	// or if the options name no column of prerequisites.
 	KeyOfID func(id string) string
 	// Done has the keys of the rows that Options.DoneIf left out. The items still name them as prerequisites.
 	Done keyset.Set
