@@ -32,7 +32,7 @@ func (a *app) agentPromptCommand() *cobra.Command {
 	return c
 }
 
-// schemaPrompt is empty for a board without keys.
+// schemaPrompt is empty for a board whose setting "without" turns keys off.
 func schemaPrompt(board string, s *boardpb.BoardSettings) string {
 	if slices.Contains(s.GetWithout(), boardpb.Surface_SURFACE_KV) {
 		return ""

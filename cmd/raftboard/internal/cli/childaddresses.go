@@ -41,7 +41,7 @@ func (a *addresses) current() []string {
 }
 
 // sharePort tells whether two lists of URLs have a scheme and port in common. If so, the configured URL is taken for
-// another name of a node, and not for a proxy. The HTTP clients use the same rule.
+// another name of a node, and not for a proxy. The HTTP clients do the same, but compare only the ports.
 func sharePort(some, others []string) bool {
 	schemeAndPort := func(text string) string {
 		if u, err := url.Parse(text); err == nil {

@@ -22,7 +22,7 @@ const (
 	completionReach = 600 * time.Millisecond
 )
 
-// MaxCompletions bounds what a shell is given.
+// MaxCompletions is the size of a page of candidates. No further page is read for a pattern that has given this many.
 const MaxCompletions = 200
 
 // Completer gives the shell its candidates from the live board.
@@ -118,7 +118,7 @@ func keysStartingWith(typed string, page func(pattern, after string) (keys []str
 	return cobra.AppendActiveHelp(out, "more keys match; type more of the key")
 }
 
-// Claims offers keys of held leases.
+// Claims offers the keys of leases that are held or free.
 func (comp Completer) Claims(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp

@@ -10,7 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 )
 
-// ConfirmFlags are the flags of every command that cannot be undone.
+// ConfirmFlags are the flags of a command that asks before it does what cannot be undone.
 type ConfirmFlags struct {
 	Yes, DryRun bool
 }

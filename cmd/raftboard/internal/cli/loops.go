@@ -9,8 +9,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A loop is a session on the board: it holds leases, and ends when nobody renews it within its TTL. This file opens and
-// closes loops for commands that make a call or two and then exit.
+// A loop is a session on the board: it holds leases. If nobody renews it within its TTL, it ends as soon as it holds none. This
+// file opens and closes loops for commands that make a call or two and then exit.
 
 // Bounds of the loop a one-shot command opens for itself.
 const (

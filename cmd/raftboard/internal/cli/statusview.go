@@ -10,8 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// otherViewsTimeout bounds the wait for the status of other nodes. Each needs a new connection, and itself waits a second for peers that
-// are down.
+// otherViewsTimeout bounds the wait for the status of other nodes. Each needs a new connection, and itself waits 1 to 3.5 seconds
+// for peers that are down.
 const otherViewsTimeout = 6 * time.Second
 
 // bestStatus asks the other endpoints and members after one node knew no leader. That node may be
