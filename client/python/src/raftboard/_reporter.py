@@ -149,7 +149,7 @@ class Reporter:
         return reports
 
     async def _send_round(self, only_changes: bool = False) -> bool:
-        """Send one request, and return whether any report was delivered or given up.
+        """Send one request. Return False if no report was due, or if an outage or a rate limit has held it up.
 
         With `only_changes`, a log is left out if it has nothing new but output.
         """

@@ -60,7 +60,7 @@ enclosing_calls: ContextVar[tuple[StepCall, ...]] = ContextVar("raftboard_steps"
 class StepLedger:
     def __init__(self) -> None:
         self.fatal: Exception | None = None  # An error that parks the item, even if the job catches it.
-        self.closed = False  # The attempt has failed, so no step may start.
+        self.closed = False  # The attempt is ending or has ended, so no step may start.
         self.failures = 0  # How many steps that ran in a task of their own have raised.
         self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
         self.has_checkpoints = False  # A graph stores its nodes as steps.

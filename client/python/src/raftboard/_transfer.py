@@ -1,7 +1,7 @@
 """Moves files in pieces. Each is a request of its own, so a transfer continues on any node and needs little memory.
 
-These coroutines run in the caller's thread. So neither a slow disk nor a callback can hold up the renewal of a lease,
-which a background thread sends.
+These coroutines, except `_send`, run in the caller's thread. So neither a slow disk nor a callback can hold up the
+renewal of a lease, which a background thread sends.
 """
 
 import asyncio

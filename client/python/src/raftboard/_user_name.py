@@ -1,4 +1,8 @@
-"""The name of a caller that has no credential and states no name. The command line derives it in the same way."""
+"""The name of a caller that has no credential and states no name.
+
+This client first tries the account that a variable such as LOGNAME or USER names. Apart from that, the command line
+derives the name in the same way.
+"""
 
 import getpass
 import hashlib
