@@ -269,8 +269,8 @@ func (q *queueModel) delay(it *queuedItem, now, ms int64) {
 	}
 }
 
-// endDelays clears the delays that are certainly over. The grace period after an election may extend a delay, like
-// any other deadline.
+// endDelays clears the delays that are certainly over. At feature level 1, the grace period after an election extends a
+// delay like any other deadline. The model allows for that at every level.
 func (q *queueModel) endDelays(now int64) {
 	for _, it := range q.delayed {
 		if now >= withGrace(it.delayedUntil, q.graceUntil) {

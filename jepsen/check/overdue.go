@@ -13,7 +13,7 @@ type overdue struct {
 }
 
 // allowLateRecord lets the board record an expiry as late as the deadlines ahead of it can explain.
-// The delays of items are not counted: a grace period does not hold them back, so they do not pile up.
+// The delays of items are not counted: from feature level 2 on, a grace period does not hold them back, so they do not pile up.
 func (acc *account) allowLateRecord(w *Window, deadlines int) {
 	if entries := (deadlines - 1) / deadlinesPerEntry; entries > 0 {
 		acc.overdue = append(acc.overdue, overdue{w, entries})

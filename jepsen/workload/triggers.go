@@ -128,7 +128,7 @@ func (o *triggerOperator) add(ctx context.Context, add *boardpb.TriggerAdd) erro
 	return o.insist(ctx, history.AddTrigger, add.Name, func(ctx context.Context) (*boardpb.Result, error) { return o.b.AddTrigger(ctx, add) })
 }
 
-// insist repeats a call until the board has decided it.
+// insist repeats a call until it succeeds, the board answers "not found", or hard ends.
 func (o *triggerOperator) insist(hard context.Context, kind history.Kind, name string, do func(context.Context) (*boardpb.Result, error)) error {
 	for {
 		ctx, cancel := context.WithTimeout(hard, callPatience)

@@ -68,8 +68,8 @@ func Open(path string) (*Store, error) {
 	return s, nil
 }
 
-// Close leaves the file where it is. A later Put or Read panics with a values.Failure, of which Failed is not told. Closing a nil
-// Store does nothing.
+// Close leaves the file where it is. A later Put, or a Read that needs the file, panics with a values.Failure, of which Failed is
+// not told. Closing a nil Store does nothing.
 func (s *Store) Close() error {
 	if s == nil {
 		return nil

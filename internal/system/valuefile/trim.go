@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	trimStepBytes  = 8 << 20  // the most that is freed in one call, because writes wait meanwhile
+	trimStepBytes  = 8 << 20  // the most that is freed in one system call, because writes wait meanwhile
 	leastHole      = 64 << 10 // a shorter gap goes back to the file system only through TrimShortGaps
 	leastShortHole = 4 << 10  // one block of the file system
 	holesPerTrim   = 1024

@@ -16,7 +16,7 @@ func Bug(string) bool { return false }
 // Point is a place where a process may be made to die or to sleep.
 func Point(string) {}
 
-// Error returns the disk error that a test has planted here: EIO, io.ErrShortWrite, or nil.
+// Error returns the error that a test has planted here, such as EIO, io.ErrShortWrite or ErrHit, or nil.
 func Error(string) error { return nil }
 
 // Wall and Mono add the planted fault to a node's clocks. This build leaves the clocks as they are.

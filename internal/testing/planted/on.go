@@ -101,7 +101,7 @@ func Bug(name string) bool {
 // Point is a place where a process may be made to die or to sleep.
 func Point(name string) { _ = process.hit(name) }
 
-// Error returns the disk error that a test has planted here: EIO, io.ErrShortWrite, or nil.
+// Error returns the error that a test has planted here, such as EIO, io.ErrShortWrite or ErrHit, or nil.
 func Error(name string) error { return process.hit(name) }
 
 func (p *plants) hit(name string) error {
