@@ -40,8 +40,8 @@ func cancelItems(q *request, in *struct {
 	})
 }
 
-// retryItems puts the items of a status back into the queue. If the request has no status, it merely ends
-// delays, because that is what version 0.2.0 does.
+// retryItems puts the items of a status back into the queue. If the request has none of status, dependents and
+// forget_steps, it merely ends delays, because that is what version 0.2.0 does.
 func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`

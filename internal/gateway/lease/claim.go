@@ -58,8 +58,8 @@ func checkWait(ms int64) error {
 }
 
 // Claim returns grants only if the caller holds them now. Otherwise the Result has the outcome held,
-// done, not_ready or timeout. The retry of a claim whose lease has ended since is refused as a
-// heartbeat would be.
+// done, not_ready or timeout, or cancelled after an interrupt (see WithInterrupt). The retry of a claim
+// whose lease has ended since is refused as a heartbeat would be.
 //
 // If ctx ends first, the claim stops waiting. What it was granted is given back, unless the caller
 // has an idempotency key with which to ask again.

@@ -110,7 +110,8 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	ls.cache[key] = entry
 }
 
-// OpenLoop opens a loop under the request's idempotency key. Below feature level 4 it does so without the process.
+// OpenLoop opens a loop under the request's idempotency key. Below feature level 4 it does so without the process,
+// unless that process has a policy, in which case it returns the refusal.
 func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
 	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 	// An older cluster refuses the process. If the feature level has risen since the first try, that

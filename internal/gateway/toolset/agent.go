@@ -37,7 +37,7 @@ type Agent struct {
 type Keeper interface {
 	// Using tells which loop a call runs in.
 	Using(loop string)
-	// Granted tells of a lease, or of a lock under the key "phase:ID".
+	// Granted tells of a lease or a lock. The key of a lock is "phase:ID" for a phase, and boardpb.LockKey(path) for a path.
 	Granted(h lease.Handle, duration time.Duration)
 	// Finished tells that the agent has ended a lease or a lock. Generation 0 stands for any.
 	Finished(key string, generation uint64)
@@ -54,7 +54,7 @@ func (a *Agent) board() *client.Board {
 
 func (a *Agent) hasLoop() bool { return a.Loop != "" || a.Agent != "" }
 
-// atOnce is how many independent calls a tool makes at a time. An agent without a Keeper is served inside
+// atOnce is how many independent calls a tool makes at a time. An agent without a Keeper is usually served inside
 // a node, where concurrent calls would only compete for the caller's rate limit.
 func (a *Agent) atOnce() int {
 	if a.Keeper == nil {
