@@ -47,8 +47,8 @@ func Limits() []Limit {
 	}
 }
 
-// AttachmentLimits lists the limits of attachments. Unlike the others, they stay absent from settings that do not name them,
-// because a cluster below feature level 4 would refuse those settings.
+// AttachmentLimits lists the limits of attachments. Unlike those of Limits, they stay absent from settings that do not name
+// them, because a cluster below feature level 4 would refuse those settings.
 func AttachmentLimits() []Limit {
 	type s = boardpb.BoardSettings
 	return []Limit{

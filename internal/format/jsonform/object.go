@@ -34,7 +34,7 @@ func Obj(members ...any) Object {
 // Add appends a member.
 func (o *Object) Add(name string, value any) { *o = append(*o, Field{name, value}) }
 
-// AddSet appends a member unless its value is the zero of its type.
+// AddSet appends a member unless its value is zero or empty. It always appends an int, a float64, a []Raw or nil.
 func (o *Object) AddSet(name string, value any) {
 	switch v := value.(type) {
 	case string:

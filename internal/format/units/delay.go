@@ -10,7 +10,8 @@ import (
 )
 
 // ParseDelay reads a duration with its unit, or a value of HTTP's header Retry-After: seconds or a date. A server may
-// name any time, even a past one, so those two forms are kept between 0 and 24 hours, the longest delay of an item.
+// name any time, even a past one, so those two forms are kept between 0 and 24 hours, the longest delay that a
+// failure or a release can set.
 func ParseDelay(text string) (time.Duration, error) {
 	const longest = 24 * time.Hour
 	text = strings.TrimSpace(text)

@@ -41,7 +41,8 @@ func With(ctx context.Context, c *Caller) context.Context {
 	return context.WithValue(inprocess.BeginRequest(ctx), contextKey{}, c)
 }
 
-// From returns the caller of a request, or nil if the request needs no credential.
+// From returns the caller of a request, or nil if With has put none into the context. For a request for the cluster's id, which
+// needs no credential, only Host is set.
 func From(ctx context.Context) *Caller {
 	c, _ := ctx.Value(contextKey{}).(*Caller)
 	return c

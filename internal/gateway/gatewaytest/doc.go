@@ -1,3 +1,3 @@
 // Package gatewaytest runs real nodes with their HTTP ports on virtual time and a network in memory,
-// for the tests of the gateway's packages.
+// for tests that need the gateway.
 package gatewaytest

@@ -158,7 +158,7 @@ func listClaims(q *request, in *struct {
 }
 
 // claimJSON adds the handle to the caller's own leases, so that a caller that has lost a handle can go on. The locks of phases
-// and paths, whose keys have a colon, have no handle.
+// and paths, whose keys have a colon, get no handle here.
 func (q *request) claimJSON(row *wirepb.LeaseRow) jsonform.Object {
 	o := jsonform.Lease(row)
 	l, me := row.Lease, q.caller.Actor

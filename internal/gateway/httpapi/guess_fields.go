@@ -171,7 +171,7 @@ func (g *guess) moveValueToBody() {
 }
 
 // take adds a field to the guess, under the first name that the route accepts for it. If there is
-// none, the field keeps its own name, and there will be no corrected request.
+// none, and the field has no other known use, it keeps its own name, and there will be no corrected request.
 func (g *guess) take(v given) {
 	for _, name := range g.namesFor(v.name) {
 		if name != v.name && g.find(name) != nil { // a field already has that name, for example one from the path

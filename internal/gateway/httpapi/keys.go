@@ -72,7 +72,7 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	matches, matchErr := listsETag("If-Match", cmp.Or(in.IfMatch, "*"), current)
 	cached, cachedErr := listsETag("If-None-Match", in.IfNoneMatch, current)
 	// A lease or a mark of invalidation can change without a new version, so an answer with one is
-	// never a 304.
+	// not a 304. A raw answer may be, because it shows no lease, and its mark is in a header that a 304 has too.
 	versionTellsAll := in.Raw || got.Lease == nil && got.Mark == nil
 	switch err := cmp.Or(matchErr, cachedErr); {
 	case err != nil:

@@ -14,7 +14,7 @@ type millis uint64
 
 func (m millis) duration() time.Duration { return time.Duration(m) * time.Millisecond }
 
-// reading is embedded in the input of every read.
+// reading is embedded in the input of most reads. It lets the caller accept an answer from this node's own copy.
 type reading struct {
 	Stale   bool   `query:"stale" doc:"Answer from this node's copy, even without a majority. The answer has the header Raftboard-Stale."`
 	AtLeast uint64 `query:"at_least" doc:"Answer from this node's copy once it has reached this revision."`
