@@ -21,8 +21,8 @@ const teamBytes = 3 << 10
 // namedPerAgent is how many items the row of an agent names.
 const namedPerAgent = 5
 
-// describeTeam shows who else is on the board, and which paths are locked. It is empty for an agent that is alone,
-// for a token that reaches only some keys, and at an older node.
+// describeTeam shows who else is on the board, which workers are failing, which items wait for a retry, and which paths are
+// locked. It is empty if there are none of these, for a token that reaches only some keys, and at an older node.
 func (a *Agent) describeTeam(ctx context.Context, principal func() (string, error)) (out lines, err error) {
 	var me string
 	var who *wirepb.WhoAnswer

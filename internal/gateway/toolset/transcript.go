@@ -62,7 +62,7 @@ func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Obser
 	const leastLimit = 1
 	return answer(modeltext.Fit(int(cmp.Or(in.Limit, defaultWindow)), leastLimit, func(limit int) (string, error) {
 		q := &wirepb.ProjectQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before), Text: true, Nonce: nonce()}
-		// Set a window only if we must. Without one, the board also shows the digests (summaries) of earlier messages.
+		// Set a window only if we must. With one, the board leaves out the digests (summaries) that do not adjoin the page.
 		if in.Limit > 0 || limit < defaultWindow {
 			q.Window = new(uint32(limit))
 		}

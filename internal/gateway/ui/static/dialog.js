@@ -1,4 +1,5 @@
-// Every change goes through one dialog. It keeps what the user saw when they clicked, while the screen behind it moves on.
+// Every change goes through one dialog, except for the reply box of a question and marking messages as read.
+// The dialog keeps what the user saw when they clicked, while the screen behind it moves on.
 import { asProblem } from "./api.js";
 import { visible } from "./format.js";
 import { refreshAll, useSession } from "./live.js";

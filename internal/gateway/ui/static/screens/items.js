@@ -26,7 +26,7 @@ export function Items() {
   const { status, text, holder, failure, after, pattern = scope } = params;
   const filter = { status, text, holder, failure, pattern };
   // Items enter and leave these statuses without an event, and the node finds them without a walk through all keys. So they are
-  // polled. Any other search looks at every key, so it is repeated only after a change.
+  // polled. Most other searches look at every key, so all others are repeated only after a change.
   const pace = ["held", "stalled", "delayed", ...LANDING_TABS].includes(status)
     ? {}
     : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };
