@@ -15,8 +15,8 @@ type CycleSearch struct {
 	// ThroughParked makes the search also follow the needs of parked items. Without it, those needs are checked when the parked
 	// item is retried.
 	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs. Each call of Cycle may then skip the items that an
-	// earlier call has visited without finding a cycle.
+	// SameWaits says that all items of this search get the same new needs, and keep their After. Each call of Cycle may then skip
+	// the items that an earlier call has visited without finding a cycle.
 	SameWaits bool
 	// Work counts the items that the search has looked at.
 	Work int
@@ -38,9 +38,14 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 			needs[key] = true
 		}
 	}
-	for _, entry := range l.After {
-		p, _ := ParsePattern(entry)
-		after.add(p, p)
+	// An After that stays closes no new cycle. It also differs from item to item, so whether a shared search found a cycle through
+	// it would depend on the items that came before.
+	onlyNeedsCount := s.SameWaits && x.AtLevel(Level6)
+	if !onlyNeedsCount {
+		for _, entry := range l.After {
+			p, _ := ParsePattern(entry)
+			after.add(p, p)
+		}
 	}
 	if len(needs) == 0 && after.empty() {
 		return nil
