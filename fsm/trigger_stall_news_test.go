@@ -41,6 +41,19 @@ func TestCausesThatFlapGetOneNoticeEach(t *testing.T) {
 	r.want("no_worker parked paused", "parked")
 }
 
+// With this short a time, one check follows the other after exactly that time.
+func TestAJobThatHasJustBegunIsNotReportedAsHanging(t *testing.T) {
+	r := newStallRig(t, 1)
+	r.must(`op trigger_add {name: "night" on: "claims/job-*" post: "claims/notify-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 60000}`)
+	r.pass(2)
+	r.want("no_worker", "no_worker")
+	r.take()
+	r.pass(1)
+	r.want("no_worker", "running")
+	r.pass(1)
+	r.want("no_worker running", "running")
+}
+
 func TestWorkThatTricklesInGetsEverFewerNotices(t *testing.T) {
 	for _, cause := range []string{"no_worker", "parked"} {
 		r := newStallRig(t, 0)

@@ -70,12 +70,13 @@ func NoticeStalls(x *state.Txn) {
 		if x.AtLevel(state.Level6) {
 			s.Notices = stall.NoticesOf(s, x.T())
 		}
+		causeBefore := s.Cause
 		s.Cause = cause
 		s.Reason = t.On + stalledAfterName + words.Replace(stallAdvice[cause])
 		s.CheckTMs = x.T() + min(t.StalledForMs, recheckMs)
 		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
 		if x.AtLevel(state.Level6) {
-			stall.Notify(t, x.T(), post)
+			stall.Notify(t, causeBefore, x.T(), post)
 		} else {
 			s.Notified = s.Notified || post()
 		}

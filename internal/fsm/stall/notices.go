@@ -26,19 +26,23 @@ func NoticesOf(s *boardpb.Stall, nowMs int64) *boardpb.StallNotices {
 	return proto.CloneOf(s.GetNotices())
 }
 
-// Notify calls post if the present cause of a stall deserves a notice, and records the outcome in the trigger.
-func Notify(t *boardpb.Trigger, nowMs int64, post func() bool) {
+// Notify calls post if the present cause of a stall deserves a notice, and records the outcome in the trigger. causeBefore is
+// the cause that the previous check found.
+func Notify(t *boardpb.Trigger, causeBefore string, nowMs int64, post func() bool) {
 	s, n := t.Stall, t.Stall.Notices
 	if slices.Contains(n.GetCauses(), s.Cause) {
 		n.KnownTMs = nowMs // the last time at which the stall had a cause that was already reported
 	}
 	hasLasted := func(sinceMs int64) bool { return nowMs-sinceMs >= t.StalledForMs }
+	// If the trigger's time is as short as the interval between two checks, it has passed since KnownTMs as soon as a check finds
+	// a new cause. But that cause may have only just begun.
+	hasJustChanged := slices.Contains(n.GetCauses(), causeBefore)
 	next := &boardpb.StallNotices{Causes: []string{s.Cause}, PostedTMs: nowMs, KnownTMs: nowMs}
 	switch {
 	case n == nil: // this is the first notice
 	case n.WorkTMs > 0 && hasLasted(n.WorkTMs) && nowMs-n.PostedTMs >= gapMs(t, n.Repeats): // new work has lasted, and the gap has passed
 		next.Repeats = n.Repeats + 1
-	case hasLasted(n.KnownTMs): // a new cause has lasted
+	case hasLasted(n.KnownTMs) && !hasJustChanged: // a new cause has lasted
 		next.Causes = append(next.Causes, n.Causes...)
 		next.Repeats = n.Repeats
 	default: // the earlier notices still cover the stall
