@@ -102,6 +102,21 @@ func TestASnippetHasTheMatchAndWholeCharacters(t *testing.T) {
 	})
 }
 
+// A view asks for passages of as few as 38 bytes, in which both cuts can reach the same space.
+func TestAShortSnippetKeepsItsMatchWhereverItsOnlySpaceLies(t *testing.T) {
+	for size := 38; size <= 100; size++ {
+		for space := range 200 {
+			filler := strings.Repeat("/", 200)
+			filler = filler[:space] + " " + filler[space:]
+			text := filler[:100] + "timeout" + filler[100:]
+			r, _ := ranked("timeout", 1, text)
+			if snippet, _ := r.Snippet([]byte(text), size); !strings.Contains(snippet, "timeout") {
+				t.Fatalf("size %d, space at %d: got %q", size, space, snippet)
+			}
+		}
+	}
+}
+
 func TestEscapesAreDecoded(t *testing.T) {
 	var d Decoder
 	if got := string(d.Text([]byte(` {"a":"caf\u00e9\n\ud83d\udd25 \ud83d\u0041\/"}`))); got != "{\"a\":\"café\n🔥 \ufffdA/\"}" {

@@ -13,19 +13,22 @@ const cutSlack = 24
 // ellipsis marks each cut.
 func (r *Ranking) Snippet(text []byte, size int) (snippet string, cut bool) {
 	from, to := 0, len(text)
+	var first, last int
 	if len(text) > size {
-		first, last := r.densest(text, size*2/3)
+		first, last = r.densest(text, size*2/3)
 		// Two thirds of the spare room go behind the matches, because what follows a word says more than what precedes it.
 		spare := size - (last - first)
 		from = max(0, min(first-spare/3, len(text)-size))
 		to = from + size
 	}
+	// Each cut moves inward to a space, but never past a match.
 	if from > 0 {
-		from += bytes.IndexAny(text[from:from+cutSlack], " \n") + 1
+		from += bytes.IndexAny(text[from:min(from+cutSlack, first)], " \n") + 1
 	}
 	if to < len(text) {
-		if i := bytes.LastIndexAny(text[to-cutSlack:to], " \n"); i >= 0 {
-			to += i - cutSlack
+		nearest := max(to-cutSlack, last)
+		if i := bytes.LastIndexAny(text[nearest:to], " \n"); i >= 0 {
+			to = nearest + i
 		}
 	}
 	passage := text[from:to]
