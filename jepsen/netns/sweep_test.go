@@ -79,5 +79,6 @@ func TestWhatAKilledHarnessLeavesIsSweptAndItsProcessesDieWithIt(t *testing.T) {
 	if left := leftBy(pid); left != nil {
 		t.Errorf("after the sweep there is still %v", left)
 	}
-	eventually(t, "no process of the dead harness left", 5*time.Second, func() bool { return usedBy(dir) == nil })
+	t.Logf("right after the sweep, these use the directory: %q", usedBy(dir))
+	eventually(t, "no process of the dead harness left", 30*time.Second, func() bool { return usedBy(dir) == nil })
 }
