@@ -153,6 +153,6 @@ func (g *guardedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, r
 		*resp = answer
 		return err
 	case <-time.After(g.offerWait()):
-		return errors.New("the node did not answer within an election timeout")
+		return errors.New("the node did not answer the offer of leadership in time")
 	}
 }

@@ -142,8 +142,8 @@ func (o *renderer) isFence(name string) bool {
 
 // invisible reports whether a character must be escaped. Those are controls, line and paragraph
 // separators, everything of the category "format" (directions, joiners, tags), private and
-// unassigned characters, blanks that pass for letters, and variation selectors except those that
-// emoji use.
+// unassigned characters, blanks that pass for letters, and variation selectors outside the block
+// U+FE00 to U+FE0F, which has those that emoji use.
 func invisible(r rune) bool {
 	switch {
 	case r < 0x7f:
