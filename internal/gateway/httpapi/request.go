@@ -112,6 +112,7 @@ func (q *request) prepare() error {
 	}
 	if job != "" {
 		q.ctx = client.InJob(q.ctx, job)
+		q.r = q.r.WithContext(q.ctx)
 	}
 	if name := q.pathValue("board"); name != "" {
 		incarnation, err := q.singleHeader(headerIncarnation)
