@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"sync"
 	"time"
 
 	"raftboard/client"
@@ -40,6 +41,13 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	// would then let the edit go on and tell the model nothing. So agent.Hook does that renewal, and deals with its failure.
 	if event.Edits() {
 		agent.Renew = true
+		if in.Loop != "" { // Renew covers only a loop that is found by the agent's name
+			ctx, cancel := context.WithTimeout(q.r.Context(), hookWithin)
+			defer cancel()
+			var renewal sync.WaitGroup
+			defer renewal.Wait()
+			renewal.Go(func() { _, _ = q.board.AttachLoop(in.Loop).Keepalive(ctx) }) // if it fails, the next event tries again
+		}
 		return agent.Hook(q.r.Context(), event)
 	}
 	ctx, cancel := context.WithCancel(q.ctx)

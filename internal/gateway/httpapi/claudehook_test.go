@@ -98,3 +98,20 @@ func TestTheHookRefusesEditsOfLockedFilesAndTellsOfALostLease(t *testing.T) {
 		}
 	})
 }
+
+func TestTheHookRenewsTheLeasesOfANamedLoopBeforeAnEdit(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const edit = `{"hook_event_name":"PreToolUse","tool_name":"Edit","cwd":"/repo","tool_input":{"file_path":"/repo/a.go"}}`
+		loop := "?loop=" + c.call(200, "POST /loops", `{"ttl_ms":600000}`).text("loop")
+		c.call(200, "POST /claims"+loop, `{"key":"claims/a","ttl_ms":6000}`)
+		for range 4 { // a rival waits for longer than the lease would last
+			c.call(409, "POST /claims", `{"key":"claims/a","wait_ms":4000}`)
+			c.call(200, "POST /hooks/claude-code"+loop, edit).want(`{"hookSpecificOutput":null}`)
+		}
+		// A renewal that fails is no error, and the locks are still checked.
+		c.call(200, "POST /locks", `{"paths":["a.go"]}`, "Raftboard-Agent: bob")
+		c.call(200, "DELETE /loops/"+strings.TrimPrefix(loop, "?loop="), "")
+		c.call(200, "POST /hooks/claude-code"+loop, edit).want(`{"hookSpecificOutput":{"permissionDecision":"deny"}}`)
+	})
+}
