@@ -203,7 +203,8 @@ func (in steeredItems) selection() (client.Selection, error) {
 	return items, nil
 }
 
-// found replaces the pattern with the keys that the filter finds, in the order of posting, which puts prerequisites first.
+// found replaces the pattern with the keys that the filter finds, in the order of posting. That puts most prerequisites first,
+// but not one that an edit has added or a pattern in After matches. The board orders those within each command of a retry.
 func (in steeredItems) found(q *request, items client.Selection) (client.Selection, error) {
 	statuses := slices.Compact(slices.Sorted(slices.Values(in.Status)))
 	if len(statuses) == 0 {
