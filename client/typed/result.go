@@ -36,7 +36,7 @@ func WaitForResult[T any](ctx context.Context, b *Board, key string) (Result[T],
 }
 
 func waitForResult[T any](ctx context.Context, b *Board, key string, since uint64) (Result[T], error) {
-	inJob := ctx.Value(inJobKey{}) != nil || os.Getenv("RAFTBOARD_KEY") != ""
+	inJob := ctx.Value(inJobKey{}) != nil || os.Getenv("RAFTBOARD_KEY") != "" || os.Getenv("RAFTBOARD_BATCH_ITEM") != ""
 	item, err := resultwait.For(ctx, b.board, key, resultwait.Options{Since: since, InJob: inJob, Waiting: b.logHindrance})
 	if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Key == key {
 		refused.Result.Hint = b.onThisBoard(refused.Result.Hint)

@@ -159,7 +159,7 @@ func (con *Console) Raw(value []byte, stream bool) error {
 // --loop, so SayRev prints nothing without one. Nor does it inside run, work and lock, where it would fill the logs.
 func (con *Console) SayRev(rev uint64) {
 	canWait := rev > 0 && con.g.Loop != ""
-	isChild := os.Getenv("RAFTBOARD_KEY") != "" || os.Getenv("RAFTBOARD_LOCK_GENERATION") != ""
+	isChild := InheritedJob() != nil || os.Getenv("RAFTBOARD_LOCK_GENERATION") != ""
 	if canWait && !isChild && !con.Out.Machine() {
 		con.Warn("read at rev %d; give it to wait with --after %[1]d", rev)
 	}

@@ -56,10 +56,10 @@ func exists(name string) bool {
 }
 
 // mayBeOwn tells whether a hint may suggest acting as a lock's holder. It must not if the lock belongs to a job's item, or if this
-// process runs in a job, where RAFTBOARD_KEY is set. The agents of one worker share a name, and such a hint would show them the way
+// process runs in a job, for one item or a batch. The agents of one worker share a name, and such a hint would show them the way
 // around each other's locks.
 func mayBeOwn(l *boardpb.PathLock) bool {
-	return l.GetItem() == "" && cli.Getenv("RAFTBOARD_KEY") == ""
+	return l.GetItem() == "" && cli.InheritedJob() == nil
 }
 
 // somePaths names the first few paths on one line.
