@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -14,7 +13,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	fsmstate "raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
@@ -226,63 +224,6 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 		}
 	}
 	return skipped.Load(), nil
-}
-
-// prerequisitesFirst splits items into parts that can be sent at once. A dependent that was requeued before
-// its prerequisite would run on the old result. The order of posting is not enough, because an edit can name
-// a later item, and a pattern in After can match one.
-func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
-	byKey := slices.SortedFunc(slices.Values(items), func(a, b *boardpb.Lease) int { return cmp.Compare(a.Key, b.Key) })
-	from := func(key string) []*boardpb.Lease {
-		i, _ := slices.BinarySearchFunc(byKey, key, func(l *boardpb.Lease, key string) int { return cmp.Compare(l.Key, key) })
-		return byKey[i:]
-	}
-	// These hold the number, from 1, of the part with an item, and of the last part with an item that an entry of After covers.
-	itemPart, entryPart := map[string]int{}, map[string]int{}
-	var place func(l *boardpb.Lease) int
-	placeCovered := func(entry string) (last int) {
-		if last, seen := entryPart[entry]; seen {
-			return last
-		}
-		entryPart[entry] = 0 // items that have ended may form a cycle
-		pattern, _ := fsmstate.ParsePattern(entry)
-		for _, l := range from(pattern.Prefix()) {
-			if !strings.HasPrefix(l.Key, pattern.Prefix()) {
-				break
-			}
-			if fsmstate.Covers(pattern, l) {
-				last = max(last, place(l))
-			}
-		}
-		entryPart[entry] = last
-		return last
-	}
-	place = func(l *boardpb.Lease) int {
-		if part, seen := itemPart[l.Key]; seen {
-			return part
-		}
-		itemPart[l.Key] = 0
-		behind := 0
-		for _, key := range l.Needs {
-			if rest := from(key); len(rest) > 0 && rest[0].Key == key && fsmstate.IsPrerequisite(rest[0], l) {
-				behind = max(behind, place(rest[0]))
-			}
-		}
-		for _, entry := range l.After {
-			behind = max(behind, placeCovered(entry))
-		}
-		if behind == len(parts) || len(parts[len(parts)-1]) == requeueAtOnce {
-			parts = append(parts, nil)
-		}
-		parts[len(parts)-1] = append(parts[len(parts)-1], l)
-		itemPart[l.Key] = len(parts)
-		return len(parts)
-	}
-	slices.SortStableFunc(items, byPosting)
-	for _, l := range items {
-		place(l)
-	}
-	return parts
 }
 
 func byPosting(a, b *boardpb.Lease) int { return cmp.Compare(a.PostedPos, b.PostedPos) }

@@ -53,7 +53,8 @@ that will be tried again. Each group comes with the command that retries its par
 	return c
 }
 
-// failedWith narrows a selection to one group of failures. Its keys are in the order of posting, which puts prerequisites first.
+// failedWith narrows a selection to one group of failures. Its keys are in the order of posting, which puts most
+// prerequisites first.
 func failedWith(ctx context.Context, b *client.Board, items client.Selection, id string) (client.Selection, error) {
 	places := map[string]uint64{} // each item's place in the order of posting
 	byPlace := func(x, y string) int { return cmp.Or(cmp.Compare(places[x], places[y]), cmp.Compare(x, y)) }
