@@ -126,7 +126,7 @@ func endOnHangup(cmd *cobra.Command, end context.CancelFunc) {
 // guardMain is the process that cleans up if run or work is killed.
 // It frees the items only after it has killed their commands. If no node answers, the leases run out instead.
 func guardMain() int {
-	defer job.SweepDirs()
+	defer job.SweepAsGuard()
 	for _, loop := range job.RunGuard(os.Stdin) {
 		err := run(context.Background(), []string{"loop", "close", loop, "--abandoned"})
 		if err != nil { // feature level 1 has only the plain close

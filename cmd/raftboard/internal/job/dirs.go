@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/system/platform"
@@ -79,7 +80,25 @@ func (d *Dirs) Remove() error { return removeLocked(d.top, d.lock) }
 // SweepDirs removes the directories of workers that were killed. It recognizes them because nobody holds their locks. On a system
 // without locks, only a worker's own guard process knows that the worker has died. That guard removes the directories that have its
 // process id in their names. What cannot be removed stays for the next sweep.
-func SweepDirs() {
+func SweepDirs() { sweepDirs() }
+
+// The guard tries this often, and for this long, to remove the directories of its worker.
+const (
+	sweepInterval = 100 * time.Millisecond
+	sweepPatience = 10 * time.Second
+)
+
+// SweepAsGuard is SweepDirs for a guard whose worker has died. The kernel closes the worker's files one by one, so on a busy
+// machine the guard can see the end of its pipe while the directories are still locked.
+func SweepAsGuard() {
+	deadline := time.Now().Add(sweepPatience)
+	for sweepDirs() && time.Now().Before(deadline) {
+		time.Sleep(sweepInterval)
+	}
+}
+
+// sweepDirs tells whether a directory with the id of this process in its name was locked.
+func sweepDirs() (ownIsLocked bool) {
 	// An error is ignored, because a worker needs no temporary directory for items without files.
 	entries, _ := os.ReadDir(os.TempDir())
 	prefix := dirsPrefix()
@@ -93,8 +112,12 @@ func SweepDirs() {
 		}
 		lock, err := lockDir(top)
 		locksDoNotWork := err != nil && !errors.Is(err, platform.ErrLocked)
-		if err == nil || locksDoNotWork && strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-") {
+		isOwn := strings.HasPrefix(rest, strconv.Itoa(os.Getpid())+"-")
+		if err == nil || locksDoNotWork && isOwn {
 			_ = (&Dirs{top: top, lock: lock}).Remove()
+		} else if isOwn {
+			ownIsLocked = true
 		}
 	}
+	return ownIsLocked
 }

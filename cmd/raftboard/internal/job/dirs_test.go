@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestASweepSparesTheDirectoriesOfALiveWorker(t *testing.T) {
@@ -30,10 +32,23 @@ func TestASweepRemovesTheReadOnlyFilesOfADeadWorker(t *testing.T) {
 	}
 }
 
-func dirsOfAnotherWorker(t *testing.T) *Dirs {
+func TestAGuardWaitsUntilItsDeadWorkerHasLostItsLocks(t *testing.T) {
+	dirs := dirsWithGuard(t, os.Getpid())
+	synctest.Test(t, func(*testing.T) {
+		time.AfterFunc(time.Second, func() { _ = dirs.lock.Close() })
+		SweepAsGuard()
+	})
+	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {
+		t.Errorf("%v stays: %v", left, err)
+	}
+}
+
+func dirsOfAnotherWorker(t *testing.T) *Dirs { return dirsWithGuard(t, os.Getpid()+1) }
+
+func dirsWithGuard(t *testing.T, pid int) *Dirs {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	t.Setenv("TMP", temp)
-	guard := &Guard{cmd: &exec.Cmd{Process: &os.Process{Pid: os.Getpid() + 1}}}
+	guard := &Guard{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}}
 	return guard.MakeDirs()
 }
