@@ -141,7 +141,8 @@ def test_a_signal_that_wakes_no_thread_still_ends_a_wait(start_script):
     program = start_script(
         "import _thread, signal, threading\nsignal.signal(signal.SIGINT, signal.default_int_handler)\n"
         "def interrupt():\n    board.post('claims/b', 2)\n    _thread.interrupt_main()\n"
-        "board.post('claims/a', 1)\nlease = board.claim('claims/a')\n"
-        "threading.Thread(target=interrupt).start()\nlease.wait_lost()"
+        "board.post('claims/a', 1)\nwith board.claim('claims/a') as lease:\n"
+        "    threading.Thread(target=interrupt).start()\n    lease.wait_lost()"
     )
-    assert "KeyboardInterrupt" in program.communicate(timeout=60)[1]
+    errors = program.communicate(timeout=60)[1]
+    assert errors.splitlines()[-1] == "KeyboardInterrupt", errors
