@@ -20,7 +20,7 @@ const (
 	// UnavailableAfter bounds how long a call waits for a leader and a majority (SPEC F-9:
 	// an answer within 5 s). The rest of the 5 s belongs to the way back.
 	UnavailableAfter = 4500 * time.Millisecond
-	// DefaultCallTimeout is the deadline of a call on a session that names none (ECOSYSTEM §3).
+	// DefaultCallTimeout is the deadline of a call on a session, if the caller names no deadline.
 	DefaultCallTimeout = 10 * time.Second
 	// MaxCallTimeout is the longest deadline a call on a session may ask for.
 	MaxCallTimeout = 10 * time.Minute
