@@ -113,7 +113,7 @@ func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
 			if _, stuck := errors.AsType[*client.StuckError](err); !stuck {
 				t.Errorf("Work returned %v", err)
 			}
-			b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard unpark jobs/1001 -b jobs")
+			b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard retry jobs/1001 -b jobs")
 			b.wantParked("jobs/20000000", "20000000 bytes", "return a reference")
 			b.wantParked("jobs/hopeless", "no size")
 		})

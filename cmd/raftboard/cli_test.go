@@ -42,7 +42,7 @@ func lines() map[string]string {
 		"trace": "trace facts/a", "who-read": "who-read facts/a", "why": "why facts/a", "invalidate": "invalidate facts/a", "stats": "stats", "schema": "schema",
 		"search": "search pool", "trigger add": "trigger add t --on facts/a --post claims/t", "trigger list": "trigger list", "trigger remove": "trigger remove t",
 		"claim": "claim claims/a", "heartbeat": "heartbeat claims/a --gen 1", "release": "release claims/a --gen 1",
-		"complete": "complete claims/a --gen 1", "fail": "fail claims/a --gen 1", "claims": "claims", "reopen": "reopen claims/a", "unpark": "unpark claims/a",
+		"complete": "complete claims/a --gen 1", "fail": "fail claims/a --gen 1", "claims": "claims",
 		"cancel": "cancel claims/a", "retry": "retry claims/a", "edit": "edit claims/a --priority 1", "queue list": "queue list",
 		"queue pause": "queue pause claims/*", "queue resume": "queue resume claims/*", "queue limit": "queue limit claims/* --running 1",
 		"queue open": "queue open claims/*", "queue finish": "queue finish claims/*",

@@ -19,7 +19,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -189,46 +188,19 @@ func TestACommandInAHintGetsTheGlobalFlagsThatItTakes(t *testing.T) {
 	}
 }
 
-// The texts are those of release 0.2.0, which sends no data beside them.
-func TestAHintOfAnOlderNodeKeepsTheBoardAndTheEndpoints(t *testing.T) {
-	const (
-		where = " -b other --endpoints n1:1"
-		full  = "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings"
-		free  = "summarize old messages with raftboard transcript digest, then free them with raftboard transcript archive FILE"
-	)
-	purge := "raftboard purge" + where + " " + hint.Quote("**") + " --state done"
-	for _, c := range []struct{ key, sent, want string }{
-		{"facts/a", full + "; or " + free, purge},
-		{"msg:7", free + "; or " + full, purge},
-		{"facts/a", "unknown words: raftboard board compact --before 9", "--before 9 (add" + where + " to each command)"},
-		{"facts/a", "see raftboard recover --help", "hint: see raftboard recover --help\n"},
-	} {
-		a, stderr := calledWith(t, "get k"+where)
-		refused := cli.RefusedByNode(&boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Key: c.key, Message: "full", Hint: c.sent})
-		_ = cli.Reporter{Console: a.console, Remote: a.remote}.Report(t.Context(), refused) // it returns the error that it got
-		if !strings.Contains(stderr.String(), c.want) {
-			t.Errorf("%q gave %q, want %q", c.sent, stderr, c.want)
-		}
-	}
+func TestAHintOfAnotherReleaseNamesTheFlagsThatItLacks(t *testing.T) {
+	const where = " -b other --endpoints n1:1"
 	a, _ := calledWith(t, "get k"+where)
-	if got := a.console.NodeHint("the board is 90 % full: "+full, board.AdviseRoom(&boardpb.BoardSettings{MaxBoardBytes: 100}, 90)...); !strings.Contains(got, purge) {
-		t.Errorf("the advice of stats is %q", got)
-	}
-}
-
-func TestARowOfWhyFromAnotherReleaseKeepsItsFlagsAndItsRoute(t *testing.T) {
-	a, _ := calledWith(t, "why k -b other --as ann")
 	for sent, want := range map[string]string{
-		"reopen k":                        `reopen -b other --as ann k","route":"POST /items/reopen with {\"key\":\"k\"}"}`,
-		"release k --force --reason TEXT": `release -b other --as ann k --force --reason TEXT","route":"POST /items/release with {\"key\":\"k\"}"}`,
-		"trace facts/a@2":                 `trace -b other facts/a@2","route":"GET /trace?ref=facts/a@2"}`,
-		"phase complete p":                `phase complete -b other --as ann p","route":"POST /phases/p/complete"}`,
-		"phase complete p --as bob":       `phase complete -b other p --as bob","route":"POST /phases/p/complete"}`,
-		"reopen k --pin":                  `reopen k --pin -b other"}`,
+		"unknown words: raftboard board compact --before 9": "unknown words: raftboard board compact --before 9 (add" + where + " to each command)",
+		"see raftboard recover --help":                      "see raftboard recover --help",
 	} {
-		answer := &wirepb.WhyAnswer{Rows: []*wirepb.WhyRow{{Command: "raftboard " + sent}}}
-		if got := jsonform.AppendJSON(nil, jsonform.Why(1, "k", answer, a.console.WhyCommand), false); !bytes.Contains(got, []byte(want)) {
-			t.Errorf("%s gave %s, want %s", sent, got, want)
+		if got := a.console.NodeHint(sent); got != want {
+			t.Errorf("%q gave %q, want %q", sent, got, want)
 		}
+	}
+	row := &wirepb.WhyRow{Command: "raftboard pin k", CommandWording: hint.New("{pin $key}", "k")}
+	if got := a.console.WhyCommand(row); got != "raftboard pin k"+where {
+		t.Errorf("an unknown command of why gave %q", got)
 	}
 }

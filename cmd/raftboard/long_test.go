@@ -125,7 +125,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
 		"README.md":               `Everybody has every role`,
-		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
+		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*retry claims/intro --status done`,
 		"docs/keys.md":            `draft is 22.*posted claims/intro.*created board apollo`,
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/budgets.md":         `to usd=1`,

@@ -129,9 +129,6 @@ func guardMain() int {
 	defer job.SweepAsGuard()
 	for _, loop := range job.RunGuard(os.Stdin) {
 		err := run(context.Background(), []string{"loop", "close", loop, "--abandoned"})
-		if err != nil { // feature level 1 has only the plain close
-			err = run(context.Background(), []string{"loop", "close", loop})
-		}
 		if exitcode.From(err) == exitcode.Unavailable {
 			return exitcode.Unavailable
 		}

@@ -379,8 +379,8 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s cannot be posted while %s holds it by name", r.Key, r.Holder),
 			"post again when it is released, or choose another key; {why $key} shows the lease"
 	case r.Field == fieldInput && r.Code == boardpb.Code_CODE_COMPACTED:
-		return fmt.Sprintf("%s cannot be reopened, because the board no longer has its input", r.Key),
-			"post the item again with its original value, which restores the input, and then reopen it"
+		return fmt.Sprintf("%s cannot be retried, because the board no longer has its input", r.Key),
+			"post the item again with its original value, which restores the input, and then retry it"
 	case r.Field == fieldLostNeed && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot run again, because %s was removed before it was done", r.Key, strings.Join(append([]string{"its prerequisite"}, r.Missing...), " ")),
 			lostNeedHint

@@ -114,7 +114,7 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 			"take other work with claim_next, or try again when the time is up"
 	case boardpb.Outcome_OUTCOME_DONE:
 		return fmt.Sprintf("%s is done, by %s (generation %d)", r.Key, r.Holder, r.Generation),
-			"take other work; an orchestrator may reopen it"
+			"take other work; an orchestrator may retry it"
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		if len(r.Missing) > 0 || r.Field == FieldDependencies || r.Field == FieldExpected {
 			return explainMissing(r)
@@ -124,7 +124,7 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 			if r.Attempts > 0 { // its worker may have parked it earlier than that
 				message = fmt.Sprintf("%s is parked after attempt %d", r.Key, r.Attempts)
 			}
-			return message, "take other work; an orchestrator, supervisor or operator may unpark it"
+			return message, "take other work; an orchestrator, supervisor or operator may retry it"
 		}
 		return fmt.Sprintf("%s may be claimed again in %s", r.Key, span(r.RetryAfterMs)), "take other work, or try again then"
 	case boardpb.Outcome_OUTCOME_PENDING:

@@ -111,14 +111,14 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			Wording: hint.New("{force-release $key}", key)}.WithGrace(b, l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
-			Wording: hint.New("{reopen $key}", key)})
+			Wording: hint.New("{retry-done $key}", key)})
 	case leaseinfo.IsParkedForRounds(l):
-		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: bringBack(b, l)})
+		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: hint.New("{retry $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputHeader(b, l).GetTriggered():
-		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "more triggers in a row led to it than their limit allows", Wording: bringBack(b, l)})
+		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "more triggers in a row led to it than their limit allows", Wording: hint.New("{retry $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: tried(cmp.Or(attemptSinceReopening(l), l.Attempts)),
-			Wording: bringBack(b, l)})
+			Wording: hint.New("{retry $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		rows = append(rows, whyCancelled(l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED, l.Sleeping:

@@ -104,20 +104,11 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
 	case cause.State == parked:
-		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: bringBack(b, cause)}
+		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: hint.New("{retry $key}", cause.Key)}
 	}
 	entry := unmatchedPattern(b, cause)
 	return WhyRow{What: "stuck", About: fmt.Sprintf("%s waits for a first item of %s; post one, or say that none will come", cause.Key, entry),
 		Wording: hint.New("{queue-finish $pattern}", entry)}
-}
-
-// bringBack suggests the command that puts a parked item back into the queue. It prefers retry to unpark, because the item's
-// poster may retry it without having any role.
-func bringBack(b *state.Board, l *boardpb.Lease) *boardpb.Wording {
-	if l.Posted && b.AtLevel(state.Level3) {
-		return hint.New("{retry $key}", l.Key)
-	}
-	return hint.New("{unpark $key}", l.Key)
 }
 
 // whyCancelled splits the stored reason into who cancelled the item and what they said, so that their words can be

@@ -105,7 +105,7 @@ func (w earlierWait) whyItem(b *state.Board, a *boardpb.Awaited) (row WhyRow, ok
 		about := a.Item + " is late, and the job has gone on without it; to wait for it anew, finish or answer that first"
 		return WhyRow{What: "awaits", About: about, Wording: hint.New("{why $key}", a.Item)}, true
 	case w.mayWaitAnew && item.State == parked:
-		return WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: bringBack(b, item)}, true
+		return WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: hint.New("{retry $key}", item.Key)}, true
 	}
 	return WhyRow{}, false
 }

@@ -19,7 +19,7 @@ const (
 )
 
 // tour keeps the workers busy, and breaks and mends things in turn until ctx ends. It does not check that each item is done once,
-// because the viewer may reopen items in the dashboard.
+// because the viewer may retry items in the dashboard.
 func (d *demo) tour(ctx context.Context) error {
 	if err := d.parkOne(ctx); err != nil {
 		return err
@@ -34,7 +34,7 @@ func (d *demo) tour(ctx context.Context) error {
 	return group.Wait()
 }
 
-// parkOne posts an item and parks it, so that the viewer has something to unpark in the dashboard.
+// parkOne posts an item and parks it, so that the viewer has something to retry in the dashboard.
 func (d *demo) parkOne(ctx context.Context) error {
 	if err := d.poster.one(ctx); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (d *demo) parkOne(ctx context.Context) error {
 	if lease == nil {
 		return fmt.Errorf("claiming %s: %v", itemKey(1), result)
 	}
-	_, err = lease.Park(ctx, "the demo parked this item for you to unpark")
+	_, err = lease.Park(ctx, "the demo parked this item for you to retry")
 	return err
 }
 

@@ -24,7 +24,7 @@ func (d *demo) work(ctx context.Context) error {
 			return err
 		}
 		if d.o.Inject == "double" {
-			return d.reopenOne(gctx)
+			return d.retryOne(gctx)
 		}
 		return nil
 	})
@@ -93,17 +93,18 @@ func (d *demo) leaseOf(ctx context.Context, key string) (*boardpb.Lease, error) 
 	return answer.GetLease(), err
 }
 
-// reopenOne injects a double completion: a finished item is made claimable once more.
-func (d *demo) reopenOne(ctx context.Context) error {
+// retryOne injects a double completion: a finished item is made claimable once more.
+func (d *demo) retryOne(ctx context.Context) error {
 	for {
 		answer, _, err := d.board.Leases(ctx, &wirepb.LeasesQuery{States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE}, Limit: 1},
 			client.ReadOptions{})
 		if err == nil && len(answer.GetLeases()) > 0 {
 			key := answer.GetLeases()[0].GetLease().GetKey()
-			if _, err := d.board.Reopen(ctx, key); err != nil {
+			item := client.Selection{Pattern: key, Statuses: []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE}}
+			if _, err := d.board.Retry(ctx, item, client.RetryOptions{}); err != nil {
 				return err
 			}
-			d.o.Say("demo", "injected: "+key+" is reopened and will be completed twice")
+			d.o.Say("demo", "injected: "+key+" is retried and will be completed twice")
 			return nil
 		}
 		if err := concurrent.Sleep(ctx, pollEvery); err != nil {

@@ -74,8 +74,6 @@ var Actions = map[string]Action{
 	"complete":          {"complete", "$1", inLoop, ""},
 	"fail":              {"fail", "$1", inLoop, ""},
 	"force-release":     {"release", "$1 --force --reason TEXT", inLoop, `POST /items/release with {"key":$1}`},
-	"reopen":            {"reopen", "$1", onBoard, `POST /items/reopen with {"key":$1}`},
-	"unpark":            {"unpark", "$1", onBoard, `POST /items/unpark with {"key":$1}`},
 	"cancel":            {"cancel", "$1", onBoard, `POST /items/cancel with {"key":$1}`},
 	"cancel-dependents": {"cancel", "$1 --dependents", onBoard, `POST /items/cancel with {"key":$1,"dependents":true}`},
 	"retry":             {"retry", "$1", onBoard, `POST /items/retry with {"key":$1,"status":"parked"}`},

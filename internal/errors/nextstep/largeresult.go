@@ -15,5 +15,5 @@ func AfterLargeResult(board, key string) string {
 		on = " -b " + hint.Quote(board)
 	}
 	return fmt.Sprintf("store the result elsewhere and return a reference, or raise the limit, up to 1 MiB, with "+
-		"raftboard board settings%s max_value_bytes=N; then raftboard unpark %s%[1]s", on, hint.Quote(key))
+		"raftboard board settings%s max_value_bytes=N; then raftboard retry %s%[1]s", on, hint.Quote(key))
 }

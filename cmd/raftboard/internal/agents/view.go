@@ -77,7 +77,7 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts client.ReadOptions) string {
 	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, About: q.About, Mine: true, LimitTokens: view.MinTokens}, opts)
 	switch {
-	case err != nil: // an older node cannot include the caller's entries
+	case err != nil: // the view itself was read, so this costs only the detail
 		return "what you wrote is left out"
 	case all.GetText() == "" && q.About != "":
 		return "no valid entry has any of these words"

@@ -52,19 +52,7 @@ raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
 			onlyFromNow := after == 0 && c.Flags().Changed("after")
 			// For keys, leases, phases and desks, Resume reports all that the loop has not seen yet, and not only the changes from now on.
 			op.Resume = watchesMoreThanFiles && !onlyFromNow
-			send := func() (*boardpb.Result, error) {
-				return l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}})
-			}
-			r, err := send()
-			// Below feature level 2 the board refuses Resume, so the wait is sent again without it.
-			if op.Resume && client.CodeOf(err) == boardpb.Code_CODE_NOT_ACTIVE {
-				op.Resume = false
-				if after == 0 {
-					a.console.Warn("warning: below feature level 2, only changes from now on count; give --after to miss none")
-				}
-				r, err = send()
-			}
-			r, err = cli.Settled(r, err)
+			r, err := cli.Settled(l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
 			if ctx.Err() != nil {
 				a.remote.WaitNoMore(ctx, l, key)
 			}

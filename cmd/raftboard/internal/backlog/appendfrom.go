@@ -93,7 +93,7 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 		a.console.Warn("note: each line becomes a value of its own; to store the whole file as one value, give --from its folder, or use --file and --text instead")
 	}
 	skipped := a.noteSkipped(file.Skipped)
-	l := &load{app: a, file: file, flags: f, common: common, folder: folder, rowsOfKey: 256, progress: a.console.NewProgressLine()}
+	l := &load{app: a, file: file, flags: f, common: common, folder: folder, progress: a.console.NewProgressLine()}
 	if err = l.prepare(ctx); err == nil && !f.post.DryRun {
 		err = l.send(ctx)
 	}

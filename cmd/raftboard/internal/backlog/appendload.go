@@ -50,8 +50,6 @@ type load struct {
 	firstWarning string // the warning for the first appended row that rests on an invalidated record
 	warnedRows   int    // the number of such rows
 
-	rowsOfKey int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
-
 	added       int // the rows that this load has appended
 	existing    int // the rows that this load has found on the board
 	invalidated int // the existing rows whose entries are invalidated
@@ -255,6 +253,9 @@ func (l *load) warning() string {
 	return l.firstWarning + "; the same goes for " + cli.CountOf(l.warnedRows-1, "other row")
 }
 
+// rowsOfKey is the most rows of one key in a transaction.
+const rowsOfKey = 256
+
 // batch is one transaction.
 type batch struct {
 	txn    boardpb.Txn
@@ -274,7 +275,7 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 		row, err := l.row(i)
 		// Only a batch whose rows all have one key may grow beyond MaxTxn.
 		hasSeveralKeys := len(b.txn.Guards) > 1 || batchOf[row.Key] != b
-		full := len(b.rows) == l.rowsOfKey || len(b.rows) >= state.MaxTxn && hasSeveralKeys
+		full := len(b.rows) == rowsOfKey || len(b.rows) >= state.MaxTxn && hasSeveralKeys
 		b.bytes += proto.Size(row)
 		if b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
@@ -342,10 +343,6 @@ func (l *load) send(ctx context.Context) error {
 				err = &exitcode.Error{Status: exitcode.State, Msg: "others write to " + refused.Result.Key + " so often that the load gets no turn",
 					Hint: "give the load a key of its own, or try for longer with --wait 10m"}
 			}
-		case l.rowsOfKey > state.MaxTxn && (refused.Result.Code == boardpb.Code_CODE_NOT_ACTIVE || refused.Result.Code == boardpb.Code_CODE_LIMIT_TXN):
-			// The cluster does not take so many rows of one key in a transaction.
-			l.rowsOfKey = state.MaxTxn
-			err = nil
 		case most > 1:
 			most = (len(batches[0].rows) + 1) / 2
 			err = nil

@@ -42,7 +42,7 @@ func joined(own, common []string) []string {
 	return append(own, common...)
 }
 
-// isSteered tells whether an item has an After list or an assignee. Both need feature level 3.
+// isSteered tells whether an item has an After list or an assignee.
 func isSteered(item *boardpb.Item) bool { return len(item.After) > 0 || item.Assignee != "" }
 
 func (a *app) postCommand() *cobra.Command {
@@ -202,7 +202,7 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 	return name
 }
 
-// post posts one item. An item without options is sent as a set, which works at every feature level. But a set would also succeed
+// post posts one item. An item without options is sent as a set. But a set would also succeed
 // in a namespace that is not a queue, so post checks the namespace's mode first. A key without a namespace is sent as an enqueue,
 // from which a node with --any-key learns that the key belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
@@ -225,10 +225,9 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 
 	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
 	isPlain := !isOrdered && !isSteered(item) && !identical
-	set := &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}
 	cmd := &boardpb.Command{}
 	if isPlain && hasNamespace {
-		cmd.Op = set
+		cmd.Op = &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}
 		// Name the job that posts, if there is one. The client always does that for an enqueue, but not for a set.
 		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY")
 	} else {
@@ -237,10 +236,6 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules() // waits for the background read, so that it does not outlive this call
 	r, err := a.sendPost(ctx, cmd)
-	if isPlain && refusedWith(err, boardpb.Code_CODE_NOT_ACTIVE) {
-		// Fall back on a bare set. Naming the job needs feature level 4, and an enqueue needs level 2.
-		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set})
-	}
 	if mode.refusedAsExisting(err) {
 		// If the item has lost its input, an enqueue restores that; otherwise the first refusal stands.
 		again := &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}}

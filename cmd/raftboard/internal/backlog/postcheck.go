@@ -25,8 +25,7 @@ type backlogCheck struct {
 	board    *client.Board
 	schema   *state.Schema
 	settings *boardpb.BoardSettings
-	level3   bool         // the cluster is at feature level 3 or above
-	left     *wirepb.Room // the room that is left in the cluster's budgets; nil from a node before 0.3.0
+	left     *wirepb.Room // the room that is left in the cluster's budgets
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
@@ -39,9 +38,7 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	if bad != nil {
 		return nil, &exitcode.Refused{Result: bad}
 	}
-	room := answer.GetRoom()
-	level3 := room != nil && room.BudgetBytes != nil // a cluster has a budget only from that level on
-	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: level3, left: room}, nil
+	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, left: answer.GetRoom()}, nil
 }
 
 // items checks every item. It also fills in the list's summary, from which the later notes are made.
@@ -86,10 +83,6 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 	}
 	if space.Mode != boardpb.Mode_MODE_LEASED {
 		return c.a.notLeased(space.Namespace)
-	}
-	if isSteered(item) && !c.level3 {
-		return cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "an item with --for or --after needs feature level 3, which the cluster has not reached",
-			c.a.console.Hint("upgrade every node; {status} shows the level and the nodes that hold it back"))
 	}
 	return c.size(space, item.Key, item.Value)
 }
@@ -154,7 +147,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	}
 	// Find the limit that the items exceed or come close to: the disk budget, the memory budget, or the board's own limit.
 	var field, sizes, advice string
-	switch most := c.mostBoardBytes(); {
+	switch {
 	case fit.OverDisk, tight(fit.Bytes+growth, fit.DiskLeft):
 		field = boardpb.FieldDiskBudget
 		sizes = fmt.Sprintf("the new items take %s of the cluster's disk budget, and %s are left", render.Bytes(fit.Bytes), render.Bytes(*fit.DiskLeft))
@@ -167,7 +160,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
 	case fit.OverBoard, wanted > fit.BoardLimit/5*4:
 		sizes = fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(fit.Bytes), render.Bytes(fit.BoardBytes), render.Bytes(fit.BoardLimit))
-		if wanted < most && fit.BoardLimit < most {
+		if most := uint64(boardpb.WholeBudget); wanted < most && fit.BoardLimit < most {
 			advice = c.a.console.Hint("{board-settings -b $board max_board_bytes=$bytes} raises the limit; ", c.board.Name(), min(2*wanted, most))
 		}
 	default:
@@ -191,11 +184,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	if growth > 0 {
 		sizes += fmt.Sprintf("; finishing the items adds about %s plus their results", render.Bytes(growth))
 	}
-	outcome := "a full board drops the inputs of items"
-	if c.level3 {
-		outcome = "a full board refuses new work"
-	}
-	c.a.console.Warn("warning: the board may fill up, and %s: %s\nhint: %s", outcome, sizes, advice)
+	c.a.console.Warn("warning: the board may fill up, and a full board refuses new work: %s\nhint: %s", sizes, advice)
 	return nil
 }
 
@@ -222,9 +211,9 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 		}
 		return &exitcode.Refused{Result: r}
 	}
-	hasDiskBudget := c.level3 && c.left.DiskBytes != nil
+	hasDiskBudget := c.left.DiskBytes != nil
 	memoryLeft := c.left.GetBudgetBytes()
-	if hasDiskBudget { // BudgetBytes is then only an estimate for older clients
+	if hasDiskBudget { // BudgetBytes is then only an estimate
 		memoryLeft = c.left.MemoryBytes
 	}
 	switch {
@@ -233,7 +222,7 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 	case hasDiskBudget && bytes > c.left.GetDiskBytes():
 		return refuse(bytes, c.left.GetDiskBytes(), boardpb.FieldDiskBudget,
 			"{status} shows the boards that use the disk budget, and {disk-budget} raises it if the nodes have the space")
-	case c.level3 && inMemory > memoryLeft:
+	case inMemory > memoryLeft:
 		return refuse(asInStatus(inMemory), asInStatus(memoryLeft), boardpb.FieldMemoryBudget,
 			"{status} shows the boards that use the memory budget, and {memory-budget} raises it if the nodes have the memory")
 	}
@@ -255,23 +244,8 @@ func (c *backlogCheck) nameLargestBoard(ctx context.Context, r *boardpb.Result) 
 	}
 }
 
-func (c *backlogCheck) mostBoardBytes() uint64 {
-	if c.level3 {
-		return boardpb.WholeBudget
-	}
-	return state.MaxBoardBytes
-}
-
 // differentHint says how to post a row whose key is taken by another value.
 func (c *backlogCheck) differentHint(key string) string {
-	again := "run the command again"
-	if !c.level3 { // below feature level 3, the board counts the row as posted, and would skip it in another run
-		again += " with --afresh, which also repeats the rows that were finished and removed"
-	}
-	edit := ""
-	if c.level3 {
-		edit = c.a.console.Hint("replace the old input with {edit $key --value VALUE}; or ", key)
-	}
-	return edit + c.a.console.Hint("give those rows other keys; or once an old item is done, delete it and its result with {purge-done $key $board}, and $again",
-		key, c.board.Name(), again)
+	return c.a.console.Hint("replace the old input with {edit $key --value VALUE}; or give those rows other keys; "+
+		"or once an old item is done, delete it and its result with {purge-done $key $board}, and run the command again", key, c.board.Name())
 }

@@ -210,9 +210,6 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 		if err != nil {
 			return totals, cli.Refused(err)
 		}
-		if f.order == orderByPosting && !page.GetDetailed() {
-			return totals, cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "the node is too old to tell the order of posting", "upgrade the cluster, or leave out --order")
-		}
 		if err := f.download(ctx, page.GetItems()...); err != nil {
 			return totals, err
 		}
@@ -286,10 +283,7 @@ func (a *app) warnWithheld(items int) {
 // isLost reports whether the board no longer has the result. A result that is only withheld from this caller is not lost.
 func isLost(item *wirepb.ItemResult) bool { return item.ResultGone && !item.ResultWithheld }
 
-// isDone reports whether an item is done. An item without a status is done too: an older node sends none, and lists only done items.
-func isDone(item *wirepb.ItemResult) bool {
-	return item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE || item.Status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
-}
+func isDone(item *wirepb.ItemResult) bool { return item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE }
 
 // reasonOf says why an item is not done.
 func reasonOf(item *wirepb.ItemResult) string {

@@ -165,7 +165,7 @@ func (comp Completer) Queues(cmd *cobra.Command, args []string, _ string) ([]str
 	}
 	return comp.FromBoard(cmd, func(ctx context.Context, b *client.Board) ([]string, error) {
 		patterns, err := comp.Remote.LeasedPatterns(ctx)
-		rules, _, _ := b.Rules(ctx, "", comp.Remote.Reading()) // an older node has none
+		rules, _, _ := b.Rules(ctx, "", comp.Remote.Reading()) // without them, the namespaces are still worth offering
 		for _, row := range rules.GetRules() {
 			patterns = append(patterns, row.GetRule().GetPattern())
 		}

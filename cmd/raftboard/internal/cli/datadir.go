@@ -118,7 +118,7 @@ func (g *Globals) noLocalAccess(err error) error {
 		return exitcode.Usagef("give --data-dir the directory of the node on this machine; elsewhere, run raftboard login first",
 			"the data directory %s does not exist", g.DataDir)
 	case errors.Is(err, fs.ErrNotExist):
-		return exitcode.Usagef("give --data-dir the directory of a node that runs with TLS; an older node must first be upgraded",
+		return exitcode.Usagef("give --data-dir the directory of a node that runs with TLS",
 			"no node with TLS has started in %s", g.DataDir)
 	}
 	return exitcode.Usagef("restart the node, which writes that file again", "%v", err)

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -86,25 +85,14 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 	return err
 }
 
-// attach makes a set or an append partial work on an item, or with nil undoes that. The writer did not ask for it, so
+// attach makes a set or an append partial work on an item. The writer did not ask for it, so
 // Keep makes the written key outlive the item.
 func attach(cmd *boardpb.Command, item *boardpb.LeaseRef) {
 	if set := cmd.GetSet(); set != nil {
-		set.ForClaim, set.Keep = item, item != nil
+		set.ForClaim, set.Keep = item, true
 	} else {
-		cmd.GetAppend().ForClaim, cmd.GetAppend().Keep = item, item != nil
+		cmd.GetAppend().ForClaim, cmd.GetAppend().Keep = item, true
 	}
-}
-
-// Detach undoes attach if the cluster's feature level refused it, and reports whether to send the write again.
-func Detach(cmd *boardpb.Command, err error) bool {
-	refused, is := errors.AsType[*exitcode.Refused](err)
-	wasAttached := cmd.GetSet().GetKeep() || cmd.GetAppend().GetKeep()
-	if !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE || !wasAttached {
-		return false
-	}
-	attach(cmd, nil)
-	return true
 }
 
 // forClaimOf is the claim that a write is partial work on, or nil.

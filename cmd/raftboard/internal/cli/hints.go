@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
@@ -63,7 +62,7 @@ const whereFlags = hint.Address | hint.Token | hint.Board
 // WhyCommand returns the command that a row of "raftboard why" suggests, with this call's global flags. If this program does not know
 // the command, the flags go at the end.
 func (con *Console) WhyCommand(row *wirepb.WhyRow) string {
-	if w := hint.BehindCommand(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
+	if w := hint.Behind(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
 		return hint.ShellWith(w, con.globalFlags)
 	}
 	return row.GetCommand() + con.globalFlags("", whereFlags)
@@ -80,7 +79,7 @@ func (con *Console) ErrorText(err error) string {
 		return err.Error()
 	}
 	reworded := &client.Error{Result: proto.CloneOf(e.Result)}
-	reworded.Result.Hint = con.NodeHint(e.Result.Hint, e.Result.HintWording, board.RecoverWording(e.Result))
+	reworded.Result.Hint = con.NodeHint(e.Result.Hint, e.Result.HintWording)
 	return context + reworded.Error()
 }
 

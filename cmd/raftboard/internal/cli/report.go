@@ -11,7 +11,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/nextstep"
@@ -73,7 +72,7 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 	step := nextstep.Of(rep.describeCall(ctx, e.Result), e.Result)
 	if _, is := errors.AsType[nodeRefusal](err); is {
 		text, wording := step.Shell()
-		e.Result.Hint = rep.Console.NodeHint(text, wording, board.RecoverWording(e.Result))
+		e.Result.Hint = rep.Console.NodeHint(text, wording)
 	}
 	if r := e.Result; r.Code == boardpb.Code_CODE_NO_LEASE && step.Name != "other_work" && rep.gaveGeneration0() {
 		r.Message = "--gen 0 names no lease of " + r.Key + ", because generations begin at 1"

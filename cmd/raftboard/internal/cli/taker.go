@@ -146,13 +146,9 @@ func (t *Taker) Close(ctx context.Context) {
 	t.Loop = nil
 }
 
-// prolongLoop gives a waiter's short loop the ttl that a holder needs. Below feature level 2 the ttl
-// stays short, and the loop lives for as long as it holds the lease.
+// prolongLoop gives a waiter's short loop the ttl that a holder needs.
 func (t *Taker) prolongLoop(ctx context.Context) error {
 	op := &boardpb.LoopKeepalive{Loops: []*boardpb.LoopRenewal{{Loop: t.Loop.ID(), TtlMs: t.TTL.Milliseconds()}}}
 	_, err := t.Loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}})
-	if errors.Is(err, client.ErrNotActive) {
-		return nil
-	}
 	return Refused(err)
 }

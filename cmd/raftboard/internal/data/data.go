@@ -160,13 +160,7 @@ func (a *app) send(ctx context.Context, cmd *boardpb.Command, attach ...string) 
 	if cmp.Or(cmd.GetSet().GetGeneration(), cmd.GetAppend().GetGeneration(), cmd.GetDelete().GetGeneration()) != 0 {
 		send = a.remote.ApplyInLoop
 	}
-	r, err := send(ctx, cmd)
-	// In a job, FillGenerations may have marked the write as partial work on the job's item. If an older cluster refuses that, Detach
-	// removes the mark, and the write is sent again.
-	if cli.Detach(cmd, err) {
-		r, err = send(ctx, cmd)
-	}
-	return r, err
+	return send(ctx, cmd)
 }
 
 // refusalIn returns the board's answer in an error, or nil.

@@ -165,9 +165,6 @@ func (m *mutation) try(ctx context.Context, b *client.Board, ifMissing []byte, g
 	r, err := m.send(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
 	if err == nil {
 		r.Value = set.Value
-	} else if refusalIn(err).GetField() == "ticket" {
-		err = cli.Hinted(err, m.console.Hint("below feature level 5, a new version needs its files again: {set $key --if-version $version --attach FILE}",
-			m.key, set.IfVersion))
 	}
 	return r, err
 }

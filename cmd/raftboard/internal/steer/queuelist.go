@@ -2,7 +2,6 @@ package steer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,15 +82,9 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 	return a.console.Out.Print(view)
 }
 
-// readRules reads the rules that overlap a pattern. If a node of an older release does not know the query, it returns no rules, because
-// a cluster with such a node cannot have any.
+// readRules reads the rules that overlap a pattern.
 func readRules(ctx context.Context, b *client.Board, pattern string, opts client.ReadOptions) (rules []*wirepb.RuleRow, rev uint64, err error) {
 	answer, read, err := b.Rules(ctx, pattern, opts)
-	refusal, isRefusal := errors.AsType[*client.Error](err)
-	unknownQuery := isRefusal && refusal.Result.GetField() == "query"
-	if errors.Is(err, client.ErrNotActive) || unknownQuery {
-		return nil, 0, nil
-	}
 	return answer.GetRules(), read.Rev, cli.Refused(err)
 }
 

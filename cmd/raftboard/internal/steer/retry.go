@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
@@ -58,12 +56,6 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 				a.noteKeptFailures(kept, total)
 				a.noteOutdated(ctx, b, s, total, opts.Dependents)
 				a.notePausingSlots(ctx, b, s)
-			},
-			belowLevel3: func(s selection) string {
-				if opts.Dependents || opts.ForgetSteps || failure != "" {
-					return ""
-				}
-				return a.retryOneByOne(s)
 			},
 			instead: func(key string, status boardpb.ItemStatus) string {
 				if !slices.Contains(statuses{ready, blocked, held}, status) {
@@ -125,28 +117,4 @@ func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
 		found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{})
 		return len(found.GetWaits()) == 0
 	})
-}
-
-// retryOneByOne returns the commands that replace retry on a cluster below feature level 3, which has only
-// unpark and reopen. It returns "" if there are none.
-func (a *app) retryOneByOne(s selection) string {
-	isParked := len(s.Statuses) == 0 || slices.Equal(s.Statuses, statuses{parked})
-	isDone := slices.Equal(s.Statuses, statuses{done})
-	switch {
-	case s.DryRun:
-	case isParked && s.isKey():
-		return a.console.Hint("{unpark $key}", s.Pattern)
-	case isParked:
-		return forEachKey(a.console.Hint("{claims $pattern --parked -o name}", s.Pattern), a.console.Hint("{unpark KEY}"))
-	case isDone && s.isKey():
-		return a.console.Hint("{reopen $key}", s.Pattern)
-	case isDone:
-		return forEachKey(a.console.Hint("{claims $pattern --done -o name}", s.Pattern), a.console.Hint("{reopen KEY}"))
-	}
-	return ""
-}
-
-// forEachKey is the line that runs a command, which ends in KEY, for each key of a listing.
-func forEachKey(listing, command string) string {
-	return listing + " | " + hint.Local.Choose("xargs -I KEY "+command, "ForEach-Object { "+strings.TrimSuffix(command, "KEY")+"$_ }")
 }

@@ -31,8 +31,6 @@ type action struct {
 	remarks func(s selection, total client.Steered) string
 	// instead says what to do with a single item that has the wrong status. It returns "" if --status is enough.
 	instead func(key string, status boardpb.ItemStatus) string
-	// belowLevel3, if set, names older commands that do the same on a cluster below feature level 3, or returns "".
-	belowLevel3 func(selection) string
 	// mayRestart says that the action can make a job start afresh, so that it forgets its stored steps and its children.
 	mayRestart bool
 	// afterwards, if set, tells what follows from the change.
@@ -159,15 +157,9 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	return a.leftOut(act, s, total)
 }
 
-// explainRefusal gives the next step for a single item that has the wrong status, and for a cluster whose feature level is too low for
-// the action.
+// explainRefusal gives the next step for a single item that has the wrong status.
 func (a *app) explainRefusal(act action, s selection, err error) error {
 	refused, is := errors.AsType[*exitcode.Refused](err)
-	if is && refused.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && act.belowLevel3 != nil {
-		if older := act.belowLevel3(s); older != "" {
-			return cli.Hinted(err, a.console.Hint("upgrade every node, which {status} lists; until then: ")+older)
-		}
-	}
 	if !is || refused.Result.GetCode() != boardpb.Code_CODE_WRONG_STATE {
 		return err
 	}

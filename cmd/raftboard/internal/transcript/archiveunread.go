@@ -82,10 +82,7 @@ func (p *plannedMail) collect(ctx context.Context, b *client.Board, opts client.
 // warnOfUnread says how many of the planned messages still wait for a reader or an answer.
 func (a *app) warnOfUnread(ctx context.Context, b *client.Board, p *plannedMail) error {
 	unread, questions := map[uint64]bool{}, map[uint64]bool{}
-	err := p.collect(ctx, b, client.InboxOptions{Questions: true}, questions)
-	if errors.Is(err, client.ErrNotActive) { // a node of an earlier release has no inboxes
-		return nil
-	} else if err != nil {
+	if err := p.collect(ctx, b, client.InboxOptions{Questions: true}, questions); err != nil {
 		return cli.Refused(err)
 	}
 	names, err := p.recipients(ctx, b)

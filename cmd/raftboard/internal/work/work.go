@@ -34,7 +34,7 @@ type app struct {
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
-		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
+		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()),
 		a.loopCommand(), a.runCommand(), a.progressCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand(),
 		a.waitsCommand(), a.answerCommand(), a.treeChangesCommand()}
 }
@@ -337,7 +337,7 @@ func (a *app) completeCommand() *cobra.Command {
 	var text bool
 	var cites, attach []string
 	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
-		Long: `Nobody can claim a finished item until it is reopened. Inside a command of work or run, KEY
+		Long: `Nobody can claim a finished item until it is retried. Inside a command of work or run, KEY
 defaults to the command's item. Its result then also gets the files in $RAFTBOARD_OUT. If the store
 stays unavailable, complete postpones that item and fails. Files that can never fit park it.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
@@ -399,44 +399,14 @@ raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
 	return c
 }
 
-func (a *app) reopenCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "reopen KEY", Short: "Put a finished item back in the queue",
-		Long: `It needs the orchestrator or operator role. "raftboard retry PATTERN --status done" does the same for
-many items, and can pass a note to the next claimant.`,
-		Example: `raftboard run --claim claims/report -- true
-raftboard reopen claims/report`,
-		Args: cobra.ExactArgs(1),
-		Run: func(ctx context.Context, args []string) error {
-			return a.lease(ctx, "reopened", args[0],
-				&boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: args[0]}}})
-		}})
-	c.ValidArgsFunction = a.completer.Claims
-	return c
-}
-
-func (a *app) unparkCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Put a parked item back in the queue, with fresh attempts",
-		Long: `A parked item is out of the queue, because it used up its attempts or its worker parked it.
-"raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.
-"raftboard retry PATTERN" does the same for many items, and can pass a note to the next claimant.`,
-		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky`,
-		Args:    cobra.ExactArgs(1),
-		Run: func(ctx context.Context, args []string) error {
-			return a.lease(ctx, "unparked", args[0],
-				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})
-		}})
-	c.ValidArgsFunction = a.completer.Claims
-	return c
-}
-
 // lease sends a command about one leased key and prints its answer. did is the verb for that line, such as "completed".
 func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) error {
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
 	}
 	send := a.remote.ApplyInLoop
-	// These commands do not come from the lease's holder, so they need no loop.
-	if cmd.GetForceRelease() != nil || cmd.GetReopen() != nil || cmd.GetUnpark() != nil {
+	// A forced release does not come from the lease's holder, so it needs no loop.
+	if cmd.GetForceRelease() != nil {
 		send = a.remote.Apply
 	}
 	r, err := send(ctx, cmd)

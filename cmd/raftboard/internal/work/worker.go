@@ -464,7 +464,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case w.strict && errors.Is(err, job.ErrNotText):
 		return client.Permanent(err)
 	case errors.Is(err, job.ErrTooLarge):
-		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
+		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard retry %s -b %s", err, lease.Key(), w.g.Board))
 	}
 	return withKind(err)
 }
