@@ -18,7 +18,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/needs"
 )
@@ -214,26 +213,4 @@ func TestWorkPassesOnMorePrerequisitesThanAVariableHolds(t *testing.T) {
 			return client.Done{Result: []byte("2")}, nil
 		}))
 	c.prints("1024", "run", "--next", "claims/*", "--", "sh", "-c", `grep -c '@2$' "$RAFTBOARD_NEEDS_FILE"`)
-}
-
-func TestWorkersAtLevelOneSearchTheWholeQueue(t *testing.T) {
-	t.Parallel()
-	c := onOneNode(t, "--max-feature-level", "1")
-	b := c.board()
-	for n := 0; n <= state.ClaimScan; {
-		var ops []*boardpb.TxnOp
-		for ; len(ops) < state.MaxTxn; n++ {
-			ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: &boardpb.Set{Key: fmt.Sprint("claims/cpu-", n), Value: []byte("1")}}})
-		}
-		_, err := b.Txn(t.Context(), nil, ops)
-		c.check(err)
-	}
-	waiter := c.start("run", "--next", "claims/gpu-*", "--wait", "1m", "--", "true")
-	c.awaitLine("claims/gpu-1", 1)
-	c.run("post", "claims/gpu-1", "1")
-	c.endsWith(0, waiter)
-	c.run("post", "claims/gpu-2", "1")
-	c.prints("done 1 ", "work", "claims/gpu-*", "--until-empty", "--", "true")
-	c.run("post", "claims/gpu-3", "1")
-	c.prints("claimed claims/gpu-3", "claim", "--next", "claims/gpu-*")
 }

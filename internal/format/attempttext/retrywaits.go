@@ -45,7 +45,7 @@ func LastFailure(w *wirepb.RetryWait) string {
 func HowToEnd(w *wirepb.RetryWait) *boardpb.Wording {
 	switch {
 	case w.RidesOut:
-		return hint.New("to end the wait, restart the workers with --ride-out 0, or with --retry-for in its place")
+		return hint.New("to end the wait, restart the workers; --retry-for sets how long they keep trying")
 	case w.Pausing > 0:
 		return hint.New("to try again now: {retry-pausing $pattern $failure}", w.Pattern, w.Failure)
 	}

@@ -88,7 +88,7 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 		out.add("The pauses end by themselves. To end them now, call bb_steer with the action retry, the items' keys and the status delayed.")
 	}
 	if ridesOut {
-		out.add("To end a ride-out now, ask a person to restart the workers with --ride-out 0, or with --retry-for in its place.")
+		out.add("To end a ride-out now, ask a person to restart the workers.")
 	}
 	return out
 }

@@ -22,7 +22,7 @@ func TestALeadLearnsWhichFailedItemsWaitAndEndsAPause(t *testing.T) {
 		}
 		fail("a", &boardpb.WorkerPolicy{RetryForMs: 600_000}, time.Minute)
 		fail("b", &boardpb.WorkerPolicy{RideOutMs: new(int64(600_000))}, 0)
-		ann.call("ok", `last attempt at claims/b waits until .* ends in 10m0s.*restart the workers with --ride-out 0`, `bb_claims`)
+		ann.call("ok", `last attempt at claims/b waits until .* ends in 10m0s.*restart the workers`, `bb_claims`)
 		ann.call("ok", `claims/a has failed .* pause ends in 1m0s.*bb_steer with the action retry`, `bb_claims`)
 		ann.call("ok", ``, `bb_steer {"action":"retry","keys":["claims/a"],"status":"delayed"}`)
 		ann.call("ok", aLease, `bb_claim {"key":"claims/a"}`)

@@ -299,25 +299,15 @@ func (a *attempt) accept(offer *boardpb.Offer, me string) {
 
 func (a *attempt) beginReview(ctx context.Context) error {
 	a.note.Stage = landnote.Working
-	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN, func(r *boardpb.Review) {
-		r.CarriedFiles = a.inherited // below feature level 5 this field is left out, and only passOnFiles preserves the files
-	})
+	op := a.id.review(boardpb.ReviewStep_REVIEW_STEP_BEGIN, a.note)
+	op.GetReview().CarriedFiles = a.inherited
+	return a.stepReview(ctx, op)
 }
 
-// stepReview sends the board a step of the item's review, such as its beginning, together with the note. addLevel5 sets the fields that
-// need feature level 5. If the cluster refuses those, the step is sent again without them.
-func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLevel5 func(*boardpb.Review)) error {
-	send := func(op *boardpb.TxnOp) error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op})) }
-	op := a.id.review(step, a.note)
-	addLevel5(op.GetReview())
+// stepReview sends the board a step of the item's review, such as its beginning, which carries the note.
+func (a *attempt) stepReview(ctx context.Context, op *boardpb.TxnOp) error {
 	a.sentNote = string(op.GetReview().Note)
-	return a.retryOnBoard(ctx, func() error {
-		err := send(op)
-		if errors.Is(err, client.ErrNotActive) {
-			return send(a.id.review(step, a.note))
-		}
-		return err
-	})
+	return a.retryOnBoard(ctx, func() error { return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{op})) })
 }
 
 // readOwnItem reads the attempt's item from the board. It fails if the lease has ended, which the command itself may have caused.

@@ -48,7 +48,9 @@ func (a *attempt) secure(ctx context.Context) error {
 // resumeReview stores the attempt's note on the board, without clearing the offer. From then until a command starts, the death of this
 // worker uses none of the item's attempts, up to freeDeaths times.
 func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
-	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
+	op := a.id.review(boardpb.ReviewStep_REVIEW_STEP_RESUME, a.note)
+	op.GetReview().RefundIfLost = work.Deaths < freeDeaths
+	return a.stepReview(ctx, op)
 }
 
 // pushFinished pushes the commit to its ref on the remote. Until then, the note says that only this host has the commit.

@@ -60,7 +60,7 @@ func (b *Branch) Start(ctx context.Context) error {
 	return nil
 }
 
-// checkBoard tests that the login and the cluster allow landing. Opening a loop also creates the board if it is new,
+// checkBoard tests that the login allows landing. Opening a loop also creates the board if it is new,
 // and so gives it the incarnation that the names of the refs depend on.
 func (b *Branch) checkBoard(ctx context.Context) error {
 	loop, err := b.Board.OpenLoop(ctx, client.LoopOptions{Label: "work"})
@@ -70,13 +70,9 @@ func (b *Branch) checkBoard(ctx context.Context) error {
 		remove := b.move("git-trial/", []byte("0"), nil)
 		err = cmp.Or(b.apply(ctx, create, remove), loop.Close(ctx))
 	}
-	switch {
-	case errors.Is(err, client.ErrForbidden):
+	if errors.Is(err, client.ErrForbidden) {
 		return &exitcode.Error{Status: exitcode.Forbidden, Msg: "landing needs a login that may write to the whole board: " + err.Error(),
 			Hint: "use a token with the role worker and without --keys"}
-	case errors.Is(err, client.ErrNotActive):
-		refused, _ := errors.AsType[*client.Error](err)
-		refused.Result.Message = "landing on a Git branch needs feature level 4"
 	}
 	return err
 }

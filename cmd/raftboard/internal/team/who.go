@@ -30,8 +30,8 @@ UNREAD includes the messages to all, except for a worker, whose jobs get them.
 A second table has the processes of workers and agents: where each runs, its first few items, and
 whether it backs off after a series of failures. --no-headers leaves that table out.
 
-If failed items wait under work --retry-for or --ride-out, a note says which ones, until when, and
-how to end the wait. With -o json, retry_waits has the same.`,
+If failed items wait for a retry or for the end of an outage, a note says which ones, until when,
+and how to end the wait. With -o json, retry_waits has the same.`,
 		Example: `raftboard lock docs --as writer
 raftboard who`,
 		Args: cobra.NoArgs,

@@ -91,9 +91,7 @@ func (w Write) renew(ctx context.Context, remote *cli.Remote) (time.Duration, er
 // checkKey refuses a key that is malformed or out of the caller's reach.
 func checkKey(ctx context.Context, b *client.Board, key string) error {
 	_, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key}, client.ReadOptions{})
-	// A new key is not found, which is fine. A bad request comes from an older node that lacks this read, and the upload will explain
-	// that.
-	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrBadRequest) {
+	if errors.Is(err, client.ErrNotFound) { // a new key
 		return nil
 	}
 	return err

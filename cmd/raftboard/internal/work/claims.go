@@ -280,7 +280,7 @@ func countsLine(counts map[string]int) string {
 
 // mentionUnclaimed mentions the items that the table leaves out, so that nobody takes an empty table for a board without
 // work. It also mentions the items of work --git that cannot land, that is, be merged. These are only remarks, so it prints
-// nothing if the node cannot count the items, as may happen at feature level 1.
+// nothing if the node cannot count the items.
 func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
 	awaitHeldUp := concurrent.Start(func() *wirepb.SearchAnswer {
 		found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, a.remote.Reading())
@@ -401,7 +401,7 @@ func cellsOfHeldLease(row *wirepb.LeaseRow) (word, left render.Cell, note string
 // waitNote says what keeps an item that nobody holds from being claimed, or "".
 func waitNote(row *wirepb.LeaseRow, now int64) string {
 	l := row.GetLease()
-	left := render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now))) // older nodes do not send the time
+	left := render.Duration(max(1, row.GetFreeInMs()))
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		if l.GetSleeping() {

@@ -71,19 +71,12 @@ func isStorageProblem(refused *boardpb.Result, err error) bool {
 // sendCompletion completes an item. inJob says that this process belongs to the item's job. The completion then also carries
 // the job's counts, such as tokens or dollars, that the board may still lack.
 func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bool) error {
-	send := func(spent *boardpb.Report) error {
-		return a.lease(ctx, "completed", op.Key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}, WithReport: spent})
+	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
+	if inJob {
+		own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
+		cmd.WithReport = counts.Report(own, countFileOf(own).Read().Unsent())
 	}
-	own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
-	if spent := counts.Report(own, countFileOf(own).Read().Unsent()); inJob && spent != nil {
-		err := send(spent)
-		if refused, is := errors.AsType[*exitcode.Refused](err); !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-			return err
-		}
-	}
-	// Either there are no counts to send, or the board has refused them with NOT_ACTIVE: below feature level 4, it keeps no
-	// counts.
-	return send(nil)
+	return a.lease(ctx, "completed", op.Key, cmd)
 }
 
 // leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files at the paths

@@ -20,8 +20,6 @@ func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
 		return exitcode.Usagef("--retry-for 30m", "--retry-for %v must be above zero and at most 24h", opts.RetryFor)
 	case opts.MaxAttempts == 1:
 		return exitcode.Usagef("leave out --max-attempts, or give 2 or more", "--retry-for tries a failed item again, and --max-attempts 1 forbids that")
-	case flags.Changed("ride-out"):
-		return exitcode.Usagef("leave out --ride-out", "--retry-for and --ride-out are two different rules for outages")
 	case flags.Changed("retry-after"):
 		return exitcode.Usagef("leave out --retry-after", "with --retry-for the board chooses the pauses, so --retry-after cannot fix them")
 	}
@@ -32,9 +30,6 @@ func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
 func withKind(err error) error {
 	if exit, exited := errors.AsType[*job.ExitError](err); exited && exit.Crashed() {
 		return failkind.Crash(err)
-	}
-	if errors.Is(err, job.ErrNotText) {
-		return failkind.Check(err)
 	}
 	return err
 }

@@ -34,7 +34,6 @@ type runFlags struct {
 	requireFinish bool
 	noLogs        bool
 	keepFailed    bool
-	strict        bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -91,7 +90,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	c.Flags().BoolVar(&f.requireFinish, "require-finish", false, requireFinishUsage)
-	c.Flags().BoolVar(&f.strict, "strict", false, strictUsage)
+	acceptStrict(c.Flags())
 	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&f.keepFailed, "keep-failed", false, keepFailedUsage)
 	return c
@@ -213,7 +212,6 @@ func (a *app) childCommand(f *runFlags, argv, env []string) *exec.Cmd {
 	// The slot is the number of a worker's parallel job. If run is itself inside such a job, the command keeps that
 	// number.
 	cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"))
-	cmd.Env = append(cmd.Env, strictEnv(f.strict))
 	// Pass on stdin unless it is a terminal. If run is in the background, the command would take typed input away from the shell.
 	if !a.console.StdinTerminal {
 		cmd.Stdin = os.Stdin
@@ -405,7 +403,7 @@ func (f *runFlags) failureOfUnread(unread error, advice string) error {
 	if tooLarge(unread) {
 		return client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
 	}
-	if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
+	if refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
 		return client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
 	}
 	return failkind.Check(errors.New("the result could not be read"))

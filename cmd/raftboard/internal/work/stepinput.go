@@ -18,7 +18,7 @@ import (
 
 // usedInputMark ends the stored JSON of a step whose command has read its standard input to the end. Only such a step reads
 // its input when it is skipped. Any other step may share the input with a "while read" loop, or have an input that never
-// ends. The mark is white space, so the value stays a plain string for every other reader, and for older workers.
+// ends. The mark is white space, so the value stays a plain string for every other reader.
 const usedInputMark = "\t"
 
 // hasInputLeft tells whether standard input is a pipe or a file that has not come to its end. It reads nothing.

@@ -45,7 +45,7 @@ If CMD fails, step stores nothing and exits with its status. Output that is too 
 parks the item, because every attempt would pay for it in vain.
 
 Give each step its own name. Steps of one name that run side by side are not stored. A later one
-parks the item under work --strict, and otherwise prints the first one's output, with a warning.
+parks the item, because it would print the first one's output.
 A skipped step reads its standard input to the end if CMD did, and otherwise leaves it alone.
 If the job fails, its steps in the background have a minute to finish.
 
@@ -58,7 +58,7 @@ steps, and write output files after the last wait. A batch and the CMD of a step
 Beside --wait-for, --timeout limits the wait, as in --timeout 2d. If an item is parked, cancelled,
 missing or late, the job is ended and its item is parked, even without set -e. With --partial the job
 goes on instead, and the line of that item has another status than "done".`,
-		Example: `raftboard run --strict --claim claims/report -- raftboard step fetch -- echo fetched
+		Example: `raftboard run --claim claims/report -- raftboard step fetch -- echo fetched
 raftboard post claims/nap 1
 raftboard work claims/nap --until-empty -- raftboard step rest --sleep 1s`,
 		Args: cobra.ArbitraryArgs,
@@ -107,7 +107,11 @@ func (a *app) dialForJob() error {
 
 // step runs argv as the step with this name, unless the board already has that step's output. Either way it prints the
 // output.
-func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
+func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) (err error) {
+	attempt := a.attemptOfStep(held)
+	if attempt.Ledger, err = ledgerOf(held); err != nil {
+		return err
+	}
 	// Until leaveGate is called, a --wait-for or --sleep elsewhere in the job does not end the job.
 	leaveGate, err := a.passGate(ctx)
 	if err != nil {
@@ -118,7 +122,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	// If the command runs, the function below replaces these two with the real clean-ups.
 	stopNotice := func() bool { return false }
 	dropPending := func() {}
-	ctx = steps.WithAttempt(ctx, a.attemptOfStep(held))
+	ctx = steps.WithAttempt(ctx, attempt)
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
 		before := filesOfJob()
 		ran = true
@@ -239,7 +243,7 @@ func (a *app) stepsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "steps KEY", Short: "List the stored steps from which an item's next attempt resumes",
 		Long: `-o json adds their results. An item that is done has no steps. To run them again, give retry --forget-steps.`,
 		Example: `raftboard post claims/half 1
-raftboard run --strict --claim claims/half -- sh -c 'raftboard step plan -- echo a; false' || true
+raftboard run --claim claims/half -- sh -c 'raftboard step plan -- echo a; false' || true
 raftboard steps claims/half`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {

@@ -120,7 +120,6 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
 	env := append(w.batchEnv(running, leases), dirs.Env()...)
-	env = append(env, strictEnv(w.strict))
 	stopCounts := job.ForwardCounts(dirs.In(), leases...)
 	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.outputOf(given[0].Lease, prefix)))
 	stopCounts()

@@ -102,7 +102,6 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
   RAFTBOARD_INPUT_WARNINGS               a line for each problem with the job's inputs
-  RAFTBOARD_STRICT                       1 with --strict
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
   RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,
@@ -121,8 +120,6 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("-j 4; start several workers for more", "--jobs %d is not between 1 and %d", opts.Concurrency, maxJobs)
 			case c.Flags().Changed("retry-after") && (opts.RetryAfter <= 0 || opts.RetryAfter > state.MaxLeaseMs*time.Millisecond):
 				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
-			case opts.RideOut < 0 || opts.RideOut > 24*time.Hour:
-				return exitcode.Usagef("--ride-out 30m", "--ride-out %v is not between 0 and 24h", opts.RideOut)
 			case c.Flags().Changed("drain-timeout") && opts.DrainTimeout <= 0:
 				return exitcode.Usagef("--drain-timeout 20s, or leave it out for no limit", "--drain-timeout %v must be above zero", opts.DrainTimeout)
 			case opts.Duration < time.Second: // such a lease would be lost again and again
@@ -150,13 +147,11 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			case runner.Text && runner.RequireFinish:
 				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
 			}
-			if c.Flags().Changed("ride-out") && opts.RideOut == 0 {
-				opts.RideOut = -1 // the client would take 0 for its default; -1 means no wait
-			}
 			// These options are for agents. The board slows the worker down if it fails several items in a row. And each
 			// item gets a loop (a session on the board) of its own, so that the locks that its job leaves behind end with
 			// it. Under --git, each item gets its own loop whatever the command is.
-			opts.BackOffAlone = runner.RequireFinish
+			opts.Loop.Process = client.ThisProcess()
+			opts.Loop.Process.BacksOffAlone = runner.RequireFinish
 			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1]) || git.Name != ""
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
 				return err
@@ -201,13 +196,11 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().DurationVar(&opts.RetryFor, "retry-for", 0,
 		"keep retrying a failed item until its pauses add up to this time (default: only --max-attempts counts)")
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
-	c.Flags().DurationVar(&opts.RideOut, "ride-out", 0,
-		"while all jobs fail, wait this long before parking items (default: as long as jobs have succeeded, a tenth with --until-empty, at most 30m)")
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().DurationVar(&opts.DrainTimeout, "drain-timeout", 0,
 		"stop the commands and give their items back this long after Ctrl-C or SIGTERM (default: let them finish)")
-	c.Flags().BoolVar(&opts.Strict, "strict", false, strictUsage)
+	acceptStrict(c.Flags())
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
@@ -227,7 +220,6 @@ type workRun struct {
 	display     *workDisplay
 	timeLimit   time.Duration
 	loopPerItem bool
-	strict      bool
 	noDirs      sync.Once       // warns that the directories for files cannot be made
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for lack of room
 	claiming    context.Context // ends at the first Ctrl-C or SIGTERM
@@ -265,10 +257,10 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.FinishesKept = true // a job first stores the output that this machine has kept from an earlier attempt
 	opts.Abort = aborted.Done()
 	opts.OnItem, opts.OnProgress, opts.OnError = display.attempt, display.progress, display.trouble
-	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
+	opts.Loop.TTL, opts.Loop.Label = min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), "work"
 
 	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
-		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
+		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
 	awaitSweep := sweepDirs()
 	defer awaitSweep()
 	stopWatching := display.watchWaits(ctx, b, opts.Pattern)
@@ -387,7 +379,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	env = append(env, slotEnv(lease), strictEnv(w.strict))
+	env = append(env, slotEnv(lease))
 	log := w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, argv, input, env, log)
@@ -461,7 +453,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case errors.Is(err, client.ErrItemCancelled): // pass it on, and do not report it as a lost lease
 	case errors.Is(err, client.ErrLost):
 		return w.leaseLost(lease, "")
-	case w.strict && errors.Is(err, job.ErrNotText):
+	case errors.Is(err, job.ErrNotText):
 		return client.Permanent(err)
 	case errors.Is(err, job.ErrTooLarge):
 		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard retry %s -b %s", err, lease.Key(), w.g.Board))

@@ -95,7 +95,7 @@ func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 func (w *waitWatcher) explain(wait *wirepb.RetryWait) bool {
 	text := "waiting: " + attempttext.Waiting(wait) + "; " + w.display.a.console.Worded(attempttext.HowToEnd(wait))
 	switch {
-	// The items' last attempts wait for an outage to end (--ride-out). Say so even under --quiet: the worker may run no job
+	// The items' last attempts wait for an outage to end. Say so even under --quiet: the worker may run no job
 	// in all that time, and would seem to hang.
 	case wait.RidesOut:
 		w.display.sayLost(text)
