@@ -247,25 +247,6 @@ func TestAtTheMemoryBudgetOnlyTheHolderOfAnItemUploads(t *testing.T) {
 	}
 }
 
-func TestAnOlderClientGetsABackupOnlyWhileNoVersionHasFiles(t *testing.T) {
-	r := queueForFiles(t)
-	r.storeFile(1)
-	r.must("claim claims/0")
-	r.must(`op complete {key: "claims/0" generation: 1 attachments FILE(1)}`)
-	if _, err := SnapshotAt(r.fsm.View(), state.Level3); err == nil || !strings.Contains(err.Error(), "claims/0 has files") {
-		t.Errorf("the backup would lose the file: %v", err)
-	}
-	r.must("purge claims/* done")
-	var backup strings.Builder
-	write, err := SnapshotAt(r.fsm.View(), state.Level3)
-	if err != nil || write(&backup) != nil {
-		t.Fatal(err)
-	}
-	if _, err := readState(strings.NewReader(backup.String())); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestARestoreRefusesFilesThatNoBoardCouldHave(t *testing.T) {
 	for i, damage := range []func(e *boardpb.Entry){
 		func(e *boardpb.Entry) { e.Attachments[0].Name = "../aa" },

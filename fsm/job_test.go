@@ -184,14 +184,6 @@ func TestCommandsThatWouldDisturbAJobWaitForIt(t *testing.T) {
 		t.Fatal(got)
 	}
 
-	var file bytes.Buffer
-	write, err := Level1Snapshot(r.fsm.View())
-	if err != nil || write(&file) != nil {
-		t.Fatal("no snapshot for level 1 during a job: ", err)
-	}
-	if s, err := readState(&file); err != nil || s.Job() != nil {
-		t.Errorf("the snapshot for level 1 holds the job, or is damaged: %v", err)
-	}
 	r.fsm.Recover(Recovery{Index: r.index + 1, Term: 2, Self: &boardpb.Node{Id: "n"}})
 	if machineOf(r.restored()).state.Job() != nil {
 		t.Error("the job survived a recovery")

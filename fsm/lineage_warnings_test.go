@@ -44,7 +44,6 @@ func TestTheWarningOfAResultPassesDownAChainUntilThatIsRedone(t *testing.T) {
 			r.finishWarnedOf("claims/publish/1", "claims/report")
 			r.finishWarnedOf("claims/mail", "claims/publish/*")
 			r.finishWarnedOf("claims/archive", "claims/mail")
-			olderSnapshotRestores(t, r.fsm.View(), state.Level5)
 
 			if r.board().Lease("claims/part/1") != nil {
 				r.must(`op retry_items {items {pattern: "claims/part/1"}}`)

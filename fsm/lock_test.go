@@ -199,7 +199,6 @@ func TestAForkHasNoLocksAndARestoreEndsThem(t *testing.T) {
 			t.Errorf("board %s has %v and %v", name, locks, waiting)
 		}
 	}
-	olderSnapshotsRestore(t, r.fsm.View())
 	r.loop = r.open("w1", "after")
 	if got := r.must(`op lock_paths {paths: "."}`); got.Generation <= last {
 		t.Errorf("after the restore a lock has generation %d, and before it one had %d", got.Generation, last)

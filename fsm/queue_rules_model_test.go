@@ -87,7 +87,6 @@ func walkRules(t *testing.T, seed uint64, seen map[string]int) {
 			w.budgetStep()
 		}
 	}
-	olderSnapshotsRestore(t, w.fsm.View())
 }
 
 func anyOf[T any](w *ruleWalk, options ...T) T { return options[w.dice.IntN(len(options))] }

@@ -18,7 +18,6 @@ type fataler interface {
 // export that lacks a record comes to another digest.
 func everyBoardReplays(t fataler, v *state.View) {
 	t.Helper()
-	olderSnapshotsRestore(t, v) // first, so that the digests below show if it changed the state
 	var tally state.Tally
 	digest := v.Digest()
 	if err := errors.Join(v.Export(tally.Take), tally.Check(&boardpb.SnapshotHeader{Applied: v.Applied(), Cluster: v.Cluster(), Digest: digest[:]})); err != nil {

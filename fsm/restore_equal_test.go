@@ -278,14 +278,6 @@ func TestAnUploadSurvivesRepeatedPartsRestartsAndARiseOfTheLevel(t *testing.T) {
 			if got := r.do(part); got.Outcome != boardpb.Outcome_OUTCOME_OK {
 				t.Fatalf("a repeated part: %v", got)
 			}
-			var older bytes.Buffer
-			write, err := SnapshotAt(r.fsm.View(), state.Level3)
-			if err != nil || write(&older) != nil {
-				t.Fatalf("no backup for an older client: %v", err)
-			}
-			if _, err := readState(&older); err != nil {
-				t.Fatal(err)
-			}
 		}); err != nil {
 			t.Errorf("begun at level %d: %v", level, err)
 		}

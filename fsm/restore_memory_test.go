@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/fsm/values"
 	"raftboard/internal/system/valuefile"
 	"raftboard/internal/testing/memfile"
@@ -83,16 +82,12 @@ func TestARestoreAndAForkKeepValuesOutOfMemoryAlsoAcrossARestart(t *testing.T) {
 	}
 }
 
-func TestARestoreAndTheDigestOfAConvertedBackupReadNoValuesBack(t *testing.T) {
+func TestARestoreReadsNoValuesBack(t *testing.T) {
 	const count = 50
 	file := new(memfile.File)
 	r := boardOfLargeValues(t, file.Store(), count)
 	restore := r.upload()
 	before := file.Reads()
-	if _, _, err := r.fsm.View().BackupAt(state.Level5); err != nil || file.Reads()-before > count/5 {
-		t.Errorf("the digest took %d reads: %v", file.Reads()-before, err)
-	}
-	before = file.Reads()
 	r.runLongOperation(restore, func(int) {})
 	if reads := file.Reads() - before; reads > count/5 { // those of the parts
 		t.Errorf("the restore took %d reads", reads)

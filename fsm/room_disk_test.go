@@ -1,11 +1,9 @@
 package fsm
 
 import (
-	"fmt"
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 // eachTightBudget runs a test on a cluster that its memory budget limits, and on one that its disk budget limits.
@@ -133,21 +131,9 @@ func TestThePricesMayChangeDuringALongOperation(t *testing.T) {
 				t.Fatal(got)
 			}
 			r.do(tickCommand())
-			olderSnapshotRestores(t, r.fsm.View(), state.Level5)
 			r.tellVolume("n1", volume)
 			(&jobRig{r.rig, r.restored()}).finish(func(int) {})
 			r.wantSameAfterRestart()
 		}
-	}
-}
-
-func TestABackupForAnOlderClientHasNoVolumesAndNoDiskBudget(t *testing.T) {
-	t.Parallel()
-	_, cluster, err := newDiskRig(t, 1<<20, 1<<20).fsm.View().BackupAt(state.Level5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprint(cluster.DiskBudgetBytes, cluster.Nodes[0].VolumeBytes, cluster.Nodes[0].VolumeCopies); got != "0 0 0" {
-		t.Errorf("it has %v", cluster)
 	}
 }

@@ -102,32 +102,16 @@ func (f *frameWriter) put(b []byte) error {
 	return err
 }
 
-func writeView(w io.Writer, v *state.View) error { return writeSnapshot(w, v, v, v.Cluster()) }
-
-// Level1Snapshot is SnapshotAt for feature level 1.
-func Level1Snapshot(v *state.View) (write func(io.Writer) error, err error) { return SnapshotAt(v, 1) }
-
-// SnapshotAt prepares a snapshot that a binary of a lower feature level can restore. The error names data
-// that the level cannot hold.
-func SnapshotAt(v *state.View, level uint32) (write func(io.Writer) error, err error) {
-	defer values.Recover(&err)
-	backup, cluster, err := v.BackupAt(level)
-	if err != nil {
-		return nil, err
-	}
-	return func(w io.Writer) error { return writeSnapshot(w, v, backup, cluster) }, nil
-}
-
-func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boardpb.ClusterRecord) (err error) {
+func writeView(w io.Writer, v *state.View) (err error) {
 	defer values.Recover(&err)
 	f := &frameWriter{w: bufio.NewWriterSize(w, 256<<10), sum: sha256.New()}
-	digest := backup.Digest()
-	header := &boardpb.SnapshotHeader{Format: Format, Applied: v.Applied(), Term: v.Term(), Digest: digest[:], Cluster: cluster}
+	digest := v.Digest()
+	header := &boardpb.SnapshotHeader{Format: Format, Applied: v.Applied(), Term: v.Term(), Digest: digest[:], Cluster: v.Cluster()}
 	if err := f.frame(header); err != nil {
 		return err
 	}
-	export := backup.Export
-	if backup == v && v.Cluster().Level >= state.Level2 { // a node of level 1 knows no pages, and they cannot be converted
+	export := v.Export
+	if v.Cluster().Level >= state.Level2 { // a node of level 1 knows no pages
 		export = func(each func(*boardpb.SnapshotRecord) error) error { return v.ExportPages(each, f.page) }
 	}
 	if err := export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {

@@ -192,35 +192,6 @@ func TestARetriedItemHasAllTheAttemptsOfItsNamespace(t *testing.T) {
 	}
 }
 
-func TestABackupForAnOlderClientParksWhatItsLevelWouldRunWrongly(t *testing.T) {
-	r := newRoomyQueue(t)
-	r.must("enqueue claims/edited 1 ; claims/plain 1 ; claims/cancelled 1 needs=claims/plain")
-	r.postItems([]*boardpb.Item{{Key: "claims/assigned", Value: []byte("1"), Assignee: "w2"}, {Key: "claims/last", Value: []byte("1"), After: []string{"claims/*"}}})
-	r.must(`op edit_items {items {pattern: "claims/edited"} needs {keys: "claims/plain"}}`)
-	r.must(`op cancel_items {items {pattern: "claims/cancelled"}}`)
-	r.must(`op queue_set {pattern: "claims/*" paused: true}`)
-	olderSnapshotsRestore(t, r.fsm.View())
-	backup, err := r.board().BackupAt(state.Level2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := map[string]string{}
-	if err := backup.Export(func(r *boardpb.SnapshotRecord) error {
-		if l := r.GetLease(); l != nil {
-			got[l.Key] = l.Status().Word() + ": " + l.Reason
-		}
-		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
-	const parked = "parked: parked by a backup for an older release: "
-	want := map[string]string{"claims/plain": "ready: ", "claims/cancelled": "parked: cancelled by w1", "claims/edited": parked + "it needed claims/plain",
-		"claims/assigned": parked + "it was assigned to w2", "claims/last": parked + "it came after claims/*"}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("the backup has %q, want %q", got, want)
-	}
-}
-
 // BenchmarkClaimBehindABacklog is the state machine's time for a claim and its completion, behind 100,000 items.
 func BenchmarkClaimBehindABacklog(b *testing.B) {
 	for _, how := range keptBack {

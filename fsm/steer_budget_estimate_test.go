@@ -244,29 +244,6 @@ func TestAnEstimateBelongsToTheBudgetsOfItsName(t *testing.T) {
 	}
 }
 
-func TestABackupForLevel5KeepsWhatEstimatesHaveSpent(t *testing.T) {
-	r := newEstimatedQueue(t, 5, 1)
-	r.crashesJob(r.must("claim_next claims/*"))
-	backup, err := r.board().BackupAt(state.Level5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	sum := 0.0
-	err = backup.Export(func(record *boardpb.SnapshotRecord) error {
-		for _, s := range record.GetQueueRule().GetBudgets() {
-			sum += s.Sum()
-		}
-		if state.RecordLevel(record) > state.Level5 || record.GetAttemptLog() != nil {
-			return fmt.Errorf("the backup has %v", record)
-		}
-		return nil
-	})
-	if err != nil || sum != 1 {
-		t.Error(sum, err)
-	}
-	olderSnapshotsRestore(t, r.fsm.View())
-}
-
 func TestAForkOfAnEarlierRevReplacesItsOwnEstimates(t *testing.T) {
 	for perJob := range uint64(2) {
 		r := newBudgetedQueue(t, 50, 9)

@@ -175,30 +175,6 @@ func TestARuleHasAtMostEightBudgets(t *testing.T) {
 	r.refuses(boardpb.Code_CODE_TOO_LARGE, set, 1000)
 }
 
-func TestAnOlderBackupPausesAQueueWithABudget(t *testing.T) {
-	r := newBudgetedQueue(t, 5, 1)
-	r.must(`op queue_set {pattern: "claims/x*" fair: true}`)
-	r.completesForUSD(r.must("claim_next claims/*"), 1)
-	r.must(`op purge {pattern: "claims/*" state: LEASE_STATE_DONE}`)
-	backup, err := r.board().BackupAt(state.Level4)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var rules []*boardpb.QueueRule
-	err = backup.Export(func(record *boardpb.SnapshotRecord) error {
-		if rule := record.GetQueueRule(); rule != nil {
-			rules = append(rules, rule)
-		}
-		if state.RecordLevel(record) > state.Level4 || record.GetAttemptLog() != nil {
-			return fmt.Errorf("the backup has %v", record)
-		}
-		return nil
-	})
-	if err != nil || len(rules) != 1 || !rules[0].Paused {
-		t.Error(rules, err)
-	}
-}
-
 func TestARerunThatReportsNothingIsNoticed(t *testing.T) {
 	r := newBudgetedQueue(t, 50, 1)
 	r.completesForUSD(r.claimForADay(), 1)

@@ -77,5 +77,4 @@ func TestABackupForAnOlderClientLeavesOutTheInboxesOfItems(t *testing.T) {
 	r.must("claim claims/a")
 	r.must(`op post {to_items: "claims/a" to_all: true no_parent: true content: "hello"}`)
 	r.must(`op mark_read {through_message: 1 job {key: "claims/a" generation: 1}}`)
-	olderSnapshotsRestore(t, r.fsm.View())
 }

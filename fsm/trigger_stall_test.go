@@ -248,18 +248,6 @@ func TestAStallInForksRestoresAndClosedBoards(t *testing.T) {
 			t.Errorf("the fork has %v, and then %v", early, late)
 		}
 		r.want("no_worker", "no_worker")
-		older, err := r.board().BackupAt(state.Level4)
-		if err == nil {
-			err = older.Export(func(record *boardpb.SnapshotRecord) error {
-				if record.GetTrigger() != nil {
-					return fmt.Errorf("a backup for level 4 has %v", record)
-				}
-				return nil
-			})
-		}
-		if err != nil {
-			t.Error(err)
-		}
 		r.must("board.close default")
 		r.want("no_worker", "")
 	}

@@ -58,7 +58,6 @@ func TestRandomRequestsForLocksGetWhatANaiveModelGrants(t *testing.T) {
 			before := w.locks()
 			w.step()
 			if w.check(before); i%50 == 0 {
-				olderSnapshotsRestore(t, w.fsm.View())
 				w.twin = w.restored()
 			}
 		}

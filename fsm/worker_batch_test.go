@@ -319,7 +319,7 @@ func TestTheBudgetCountsTheAnswersToBatchesUntilTheyAreForgotten(t *testing.T) {
 	}
 }
 
-// A backup for an older client lacks Kept.steps, and a forged one may hold anything there.
+// An old backup may lack Kept.steps, and a forged one may hold anything there.
 func TestARetryRunsNothingIfItsAnswersAreMissingOrBroken(t *testing.T) {
 	for steps, want := range map[string]boardpb.Code{"": boardpb.Code_CODE_EXPIRED_REQUEST, "\xff\xff\xff": boardpb.Code_CODE_INTERNAL,
 		"\x00\x00\x00\x00": boardpb.Code_CODE_INTERNAL} {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 const repeatAsk = `op store_steps {key: "claims/0" generation: 1 repeated: "ask"}`
@@ -45,7 +44,6 @@ func TestAResultIsMarkedOnlyIfWorkAfterARepeatedStepCanReachIt(t *testing.T) {
 			r.must(repeatAsk)
 			for _, command := range c.commands {
 				r.must("%s", command)
-				olderSnapshotsRestore(t, r.fsm.View())
 			}
 			r.must("complete claims/0 gen=%d result=1", r.board().Lease("claims/0").Generation)
 			r.finishJob(forkAs("fork", 0))
@@ -83,37 +81,5 @@ func TestARestoreRefusesAnOverlongRepeatedStep(t *testing.T) {
 	})
 	if !strings.Contains(got.Message, "the repeated step") {
 		t.Error(got)
-	}
-}
-
-func TestASnapshotForLevel5KeepsTheStepsAndLacksTheFieldsOfLevel6(t *testing.T) {
-	r := queueOfItems(t, 1)
-	r.storeSteps(r.must("claim claims/0"), 2)
-	r.must(repeatAsk)
-	node := &boardpb.Node{Id: "a", Name: "n1", HttpUrl: "https://n1:8972"}
-	r.do(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})
-	write, err := SnapshotAt(r.fsm.View(), state.Level5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var file strings.Builder
-	if err := write(&file); err != nil {
-		t.Fatal(err)
-	}
-	steps := 0
-	header, err := ReadSnapshot(strings.NewReader(file.String()), func(record *boardpb.SnapshotRecord) error {
-		if record.GetJobStep() != nil {
-			steps++
-		}
-		if record.GetLease().GetRepeatedStep() != "" {
-			return fmt.Errorf("it holds %v", record)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if steps != 2 || header.Cluster.Nodes[0].HttpUrl != "" {
-		t.Errorf("it has %d steps and the nodes %v", steps, header.Cluster.Nodes)
 	}
 }

@@ -139,19 +139,6 @@ func TestForksAndBackupsHaveTheStepsOfTheirTime(t *testing.T) {
 	r.storeSteps(first, 1)
 	r.ends("release", first)
 	second := r.must("claim claims/0")
-	without := r.board().Head().LiveBytes - r.board().RoomUses()[0].Bytes
-	older, err := r.board().BackupAt(state.Level4)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := older.Export(func(record *boardpb.SnapshotRecord) error {
-		if record.GetJobStep() != nil || record.GetHead() != nil && record.GetHead().LiveBytes != without {
-			return fmt.Errorf("a backup for level 4 has %v; want %d bytes", record, without)
-		}
-		return nil
-	}); err != nil {
-		t.Error(err)
-	}
 	r.storeSteps(second, 1)
 	for rev, want := range map[uint64]int{first.Rev - 1: 0, first.Rev: 1, 0: 2} {
 		name := fmt.Sprint("at-", rev)

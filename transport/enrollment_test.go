@@ -504,22 +504,6 @@ func TestTheAuthorityIsReplacedFileByFile(t *testing.T) {
 	})
 }
 
-func TestABackupForAnOlderClientLeavesJoinStringsOut(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		e := foundEnrolled(t, 1, nil)
-		e.joinString(0, 0)
-		e.loginString(0)
-		_, cluster, err := e.Running(0).Node().View().BackupAt(2)
-		if all := cluster.GetCredentials(); err != nil || len(all) != 1 || all[0].Principal != "ann" {
-			t.Errorf("the backup has %v, %v", all, err)
-		}
-		if all := e.Running(0).Node().View().Cluster().Credentials; len(all) != 2 || all[0] == nil || all[1] == nil {
-			t.Errorf("the conversion changed the cluster's own credentials to %v", all)
-		}
-	})
-}
-
 func TestACertificateIsValidWhereTheClockIsWeeksBehind(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

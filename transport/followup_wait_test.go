@@ -4,20 +4,17 @@ import (
 	"fmt"
 	"testing"
 
-	"google.golang.org/grpc/metadata"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
 
-// The caller is of the last release, and repeats nothing by itself.
+// The caller repeats nothing by itself.
 func TestCallsWaitForAChangeOfManyItemsAndSeeAllOfIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const items = 24 * state.MaxEnqueue
 		w := as(t, clustertest.Start(t, clustertest.Options{Nodes: 1}), "w1", 0)
-		w.ctx = metadata.AppendToOutgoingContext(w.ctx, "raftboard-level", "3")
 		for first := 0; first < items; first += state.MaxEnqueue {
 			op := &boardpb.Enqueue{}
 			for i := range state.MaxEnqueue {
@@ -42,21 +39,6 @@ func TestCallsWaitForAChangeOfManyItemsAndSeeAllOfIt(t *testing.T) {
 		queue := w.read(&wirepb.ReadRequest{Board: "default", Query: &wirepb.ReadRequest_Queue{Queue: &wirepb.QueueQuery{Pattern: "claims/*"}}})
 		if got := queue.GetQueue().GetCounts(); got.GetReady() != items {
 			t.Errorf("a read shows %v", got)
-		}
-
-		beginDelay(60_000)
-		messages, err := receiveAll(w.board.Export(w.ctx, &wirepb.ExportRequest{Board: "default"}))
-		noError(t, err)
-		replay := state.NewReplay()
-		for _, m := range messages {
-			for _, r := range m.GetRecords().GetRecords() {
-				noError(t, replay.Take(r))
-			}
-		}
-		b, err := replay.Board("default")
-		noError(t, err)
-		if last := b.Lease(fmt.Sprintf("claims/%05d", items-1)); last.Status() != boardpb.ItemStatus_ITEM_STATUS_DELAYED {
-			t.Errorf("a backup has %v", last)
 		}
 	})
 }

@@ -92,3 +92,43 @@ func (t *Tally) Check(h *boardpb.SnapshotHeader) error {
 	}
 	return nil
 }
+
+// record is what an exported record adds to the digest, for all kinds but those of phases. A nil
+// record adds nothing.
+func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
+	switch v := r.GetRecord().(type) {
+	case nil:
+		return Sum{}
+	case *boardpb.SnapshotRecord_Head:
+		return sumOfHead(v.Head)
+	case *boardpb.SnapshotRecord_Entry:
+		return e.entry(r.Board, v.Entry)
+	case *boardpb.SnapshotRecord_Lease:
+		return e.lease(r.Board, v.Lease)
+	case *boardpb.SnapshotRecord_Loop:
+		return e.loop(r.Board, v.Loop)
+	case *boardpb.SnapshotRecord_Kept:
+		return e.kept(r.Board, v.Kept)
+	case *boardpb.SnapshotRecord_Event:
+		return e.event(r.Board, v.Event)
+	case *boardpb.SnapshotRecord_Wait:
+		return e.wait(r.Board, v.Wait)
+	case *boardpb.SnapshotRecord_Posted:
+		return e.posted(r.Board, v.Posted)
+	}
+	if t := tableByArm[r.ProtoReflect().WhichOneof(recordArms)]; t != nil && t.hash != nil {
+		return t.hash(e, r)
+	}
+	return Sum{}
+}
+
+// sumOfHead hashes a board's head record as the reader of the backup will: it loads the head into an empty board.
+func sumOfHead(h *boardpb.BoardHead) Sum {
+	l := NewLoader()
+	if l.loadHead(h) != nil {
+		return Sum{} // the reader refuses it too
+	}
+	b := l.s.boards[h.Name]
+	b.changes.next, b.notes.next = h.NextChange, h.NextNote
+	return b.headSum()
+}

@@ -30,7 +30,7 @@
 //   - Limits, a board's cap and two budgets bound the state: limits.go, room.go, room_memory.go, room_disk.go.
 //   - Large work is spread over many log entries: job.go, followup.go.
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
-//   - Feature levels decide what is stored, and what an older client's backup holds: level.go, backup.go.
+//   - Feature levels decide what is stored: level.go.
 //
 // What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
 // containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in internal/fsm/leaseinfo.

@@ -52,9 +52,6 @@ const (
 // their levels, and triggersLeft is the last one of level 4.
 func isKindAboveLevel4(kind boardpb.FollowUp_Kind) bool { return kind > triggersLeft }
 
-// isKindAboveLevel5 tells whether a kind of follow-up needs feature level 6 or higher. stepsLeft is the last one of level 5.
-func isKindAboveLevel5(kind boardpb.FollowUp_Kind) bool { return kind > stepsLeft }
-
 // advancesAlone tells whether a commit advances only one follow-up at a time if they are of this kind.
 func advancesAlone(kind boardpb.FollowUp_Kind) bool { return isKindAboveLevel4(kind) }
 

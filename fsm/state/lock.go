@@ -148,3 +148,8 @@ func LockKeys(paths []string) []string {
 	}
 	return keys
 }
+
+// isOfPathLock tells whether a record is a lock on a path, or a wait for one.
+func isOfPathLock(r *boardpb.SnapshotRecord) bool {
+	return IsPathLock(r.GetLease().GetKey()) || r.GetWait().GetLock() != nil
+}

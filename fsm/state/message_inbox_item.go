@@ -111,10 +111,3 @@ func itemRefBytes(m *boardpb.Message) (n int) {
 	}
 	return n
 }
-
-// itemInboxBytes is what the inboxes of items count for against the board's cap.
-func (b *Board) itemInboxBytes() uint64 {
-	n := WatermarkBytes * len(b.Watermarks(attemptReader))
-	b.Messages(func(p *boardpb.Posted) bool { n += itemRefBytes(p.Message); return true })
-	return uint64(n)
-}

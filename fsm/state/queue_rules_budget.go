@@ -238,25 +238,6 @@ func forkSpending(s *boardpb.Spending) {
 	}
 }
 
-// withoutBudgets converts the records of budgets and fair turns for an older feature level, or leaves them out.
-func withoutBudgets(level5 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
-	old := r.GetQueueRule()
-	if r.GetAttemptLog().GetUnlisted() != nil {
-		return nil
-	} else if !old.GetFair() && len(old.GetBudgets()) == 0 {
-		return r
-	}
-	rule := CloneRule(without(level5, old))
-	// A rule that loses its budgets is paused. Otherwise the restored queue would spend without a limit.
-	if len(old.Budgets) > 0 && !rule.Paused {
-		rule.Paused, rule.Reason = true, "it had a budget, which its backup could not hold"
-	}
-	if !hasEffect(rule) {
-		return nil
-	}
-	return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_QueueRule{QueueRule: rule}}
-}
-
 func isUnsoundBudget(s *boardpb.Spending) bool {
 	b := s.GetBudget()
 	isAmount := func(n float64) bool { return CheckCount(&boardpb.Count{Name: b.GetName(), Value: n}) == "" }

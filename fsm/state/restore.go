@@ -129,10 +129,9 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	// Whoever wrote the file may have written anything. What is made of it must be what a node
 	// would write of it again, or the next snapshot would be refused by every node.
 	exported := 0
-	_ = saved.outline(func(*boardpb.SnapshotRecord, wholeRecord) error { // which never fails by itself
+	saved.outline(func() {
 		s.meter.spend(2)
 		exported++
-		return nil
 	})
 	// A job loads them into a scratch State, so it needs this proof only if a record replaced another.
 	proves := !s.isScratch || exported != len(brought)

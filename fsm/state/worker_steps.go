@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
@@ -293,18 +291,4 @@ func (s *soundness) jobSteps() {
 		hasSoundTime := v.WallMs >= 0 && v.WallMs <= lastWallMs
 		return s.must(isComplete && isWithinLimits && hasSoundTime, "a step of %q is not valid", v.Key)
 	})
-}
-
-// withoutSteps takes r, the record of a board's head, and returns it with the bytes of the board's steps subtracted. It is for a
-// backup that leaves the steps out.
-func withoutSteps(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
-	if b == nil || jobStepTable.in(b.published).len() == 0 {
-		return r
-	}
-	r = proto.CloneOf(r)
-	jobStepTable.all(b.published, func(v storedStep) bool {
-		r.GetHead().LiveBytes -= jobStepBytes(v)
-		return true
-	})
-	return r
 }

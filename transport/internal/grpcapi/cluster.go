@@ -293,19 +293,9 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 		return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
 	}
 	defer func(file io.Closer) { _ = file.Close() }(data) // it was only read
-	// An older client needs the snapshot converted to the feature level that it knows. The View that decides this is taken after
-	// the snapshot, so the snapshot cannot be of a higher level than the View.
-	view, refused := service.SettledForBackup(ctx, n, n.View(), "")
-	if refused != nil {
+	// This View is taken after the snapshot, so the snapshot cannot be of a higher level.
+	if refused := service.CheckBackupLevel(ctx, n.View()); refused != nil {
 		return refusal.StatusOf(refused, f.Member.Leader())
-	}
-	if level, older := service.BackupLevel(ctx, view); older {
-		converted, refused := service.SnapshotAt(n, view, level)
-		if refused != nil {
-			return refusal.StatusOf(refused, f.Member.Leader())
-		}
-		defer func() { _ = converted.Close() }() // closing a pipe cannot fail
-		data, index, term = converted, view.Applied(), view.Term()
 	}
 	buffer := make([]byte, snapshotChunk)
 	for {

@@ -307,9 +307,9 @@ func (w *searchWalk) replace(kind string) *boardpb.Result {
 	}
 	unseen := w.change("append")
 	var data bytes.Buffer
-	write, err := fsm.SnapshotAt(w.machine.View(), fsm.MaxLevel)
+	snapshot, err := w.machine.Snapshot()
 	w.must(err)
-	w.must(write(&data))
+	w.must(snapshot.Persist(bufferSink{Buffer: &data}))
 	w.must(w.machine.Restore(io.NopCloser(&data)))
 	return unseen
 }
@@ -395,3 +395,10 @@ func TestTheIndexAnswersAsTheScanDoes(t *testing.T) {
 		}
 	}
 }
+
+// bufferSink takes a snapshot that is written without an error.
+type bufferSink struct{ *bytes.Buffer }
+
+func (bufferSink) ID() string    { return "" }
+func (bufferSink) Cancel() error { return nil }
+func (bufferSink) Close() error  { return nil }

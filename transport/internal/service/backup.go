@@ -2,10 +2,13 @@ package service
 
 import (
 	"context"
+	"fmt"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/node"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
 )
 
 // BackupView returns the View to back up. It waits until this node has every write that was acknowledged before the call. With
@@ -20,4 +23,18 @@ func (s *Service) BackupView(ctx context.Context, n *node.Node, stale bool) (*st
 		refused.ExplainUnconfirmedBackup()
 	}
 	return view, refused
+}
+
+// CheckBackupLevel refuses a backup to a caller that knows only a lower feature level than the cluster's. That caller would drop
+// the fields that it does not know when it writes the file, or be unable to check it.
+func CheckBackupLevel(ctx context.Context, view *state.View) *boardpb.Result {
+	known, level := query.CallerLevel(ctx), view.Cluster().Level
+	if known >= level {
+		return nil
+	}
+	r := refusal.New(boardpb.Code_CODE_NOT_ACTIVE,
+		fmt.Sprintf("the cluster is at feature level %d, and this client knows only level %d, so its backup would be incomplete", level, known),
+		fmt.Sprintf("take the backup with the raftboard binary or Go client of the nodes' release; other gRPC clients send the metadata %s: %d", query.LevelHeader, level))
+	r.Got, r.Limit = uint64(known), uint64(level)
+	return r
 }

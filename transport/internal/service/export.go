@@ -45,7 +45,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused := board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Whole: true}); refused != nil {
 		return refused
 	}
-	if view, refused = SettledForBackup(ctx, n, view, request.Board); refused != nil {
+	if view, refused = settledForExport(ctx, n, view, request.Board); refused != nil {
 		return refused
 	}
 	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
@@ -55,12 +55,11 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if b.Implicit() {
 		return refusal.NoBoard(b.Name(), "holds nothing yet", "write to it first")
 	}
-	backup, refused := backupFor(ctx, view, b)
-	if refused != nil {
+	if refused := CheckBackupLevel(ctx, view); refused != nil {
 		return refused
 	}
 	// The last argument checks before each message that the caller's credential is still valid.
-	return s.export(b, backup, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
+	return s.export(b, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
 }
 
 func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
@@ -93,13 +92,13 @@ type exporter struct {
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
+func (s *Service) export(b *state.Board, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
 	x := &exporter{s: s, send: send, checkCredential: checkCredential, pace: pace}
-	digest := backup.Digest()
+	digest := b.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
 	if err == nil {
-		err = backup.Export(x.add)
+		err = b.Export(x.add)
 	}
 	if err == nil {
 		err = x.flush()

@@ -2,7 +2,6 @@ package service
 
 import (
 	"fmt"
-	"io"
 	"time"
 
 	"raftboard/fsm/state"
@@ -42,23 +41,4 @@ func (p *exportPace) next() error {
 		return fmt.Errorf("the cluster has written %s meanwhile", units.Size(written))
 	}
 	return nil
-}
-
-// pacedPipe carries a snapshot that is being converted for an older client, at the same pace as an export. If a write blocks for
-// exportPinned because the client does not read, the pipe is closed.
-type pacedPipe struct {
-	pipe *io.PipeWriter
-	pace *exportPace
-}
-
-func (p pacedPipe) Write(data []byte) (int, error) {
-	tooSlow := func(cause string) error {
-		return fmt.Errorf("an older client must fetch it within %v if %s; the new binary has no such limit", exportPinned, cause)
-	}
-	if err := p.pace.next(); err != nil {
-		return 0, tooSlow(err.Error())
-	}
-	stalled := time.AfterFunc(exportPinned, func() { p.pipe.CloseWithError(tooSlow("it pauses")) })
-	defer stalled.Stop()
-	return p.pipe.Write(data)
 }

@@ -53,7 +53,6 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 		answer = s.searchInTurn(ctx, n, actor, request)
 	} else {
 		answer = s.ReadView(ctx, view, s.member.Leader(), actor, request)
-		matchBackupDigest(ctx, view, actor, answer.GetDescribe())
 	}
 	if answer.Failure == nil && request.GetBoards() == nil && s.Hooks.AfterRead != nil {
 		s.tellHook(ctx, &Exchange{Board: request.Board, Actor: actor, Loop: request.Loop, CallID: request.CallId,

@@ -27,32 +27,25 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Why, *wirepb.ReadRequest_Graph,
 		*wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Stats, *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_Triggers:
-		view, _ = awaitSettled(ctx, n, view, request.Board, settleWait)
+		view = awaitSettled(ctx, n, view, request.Board, settleWait)
 	}
 	return view
 }
 
-// SettledForBackup waits for a View that the caller can store as a backup. It must wait in two cases. A client below feature level
-// 4 needs a settled View, because its format cannot hold half of a change. And an unfinished edit that attaches files to many
-// items holds upload tickets, which are secrets that the export of a board must not show. The board "" stands for all.
-func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
-	level, belowCluster := BackupLevel(ctx, view)
-	isOldClient := belowCluster && level < state.Level4
-	if !isOldClient && !view.Board(board).HoldsTickets() {
+// settledForExport waits for a View of the board that holds no upload tickets. An unfinished edit that attaches files to many
+// items has them, and they are secrets that an export must not show.
+func settledForExport(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
+	if !view.Board(board).HoldsTickets() {
 		return view, nil
 	}
-	view, settled := awaitSettled(ctx, n, view, board, limits.UnavailableAfter)
+	view = awaitSettled(ctx, n, view, board, limits.UnavailableAfter)
 	if view.Board(board).HoldsTickets() {
 		return nil, refusal.NotDone("an edit of the files of many items is under way", "repeat it when the edit has ended")
-	}
-	if isOldClient && !settled {
-		return nil, refusal.NotDone("a change of many items is under way, which this client is too old to back up",
-			"repeat it when the change has ended, or use the new raftboard binary")
 	}
 	return view, nil
 }
 
-func awaitSettled(ctx context.Context, n *node.Node, view *state.View, board string, within time.Duration) (_ *state.View, settled bool) {
+func awaitSettled(ctx context.Context, n *node.Node, view *state.View, board string, within time.Duration) *state.View {
 	if until, set := ctx.Deadline(); set {
 		within = min(within, time.Until(until)-answerEarly)
 	}
@@ -67,9 +60,9 @@ func awaitSettled(ctx context.Context, n *node.Node, view *state.View, board str
 			}
 		}
 		if ctx.Err() != nil {
-			return view, false
+			return view
 		}
 		view = n.View()
 	}
-	return view, true
+	return view
 }
