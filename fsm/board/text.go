@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
@@ -52,17 +50,6 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 		r.Message += fmt.Sprintf("; nothing was claimed, %d in the way: %s", n, strings.Join(r.InTheWay[:min(n, namedInText)], ", "))
 	}
 	return r
-}
-
-// RecoverWording returns the data behind a hint that an older node sent only as text. It returns nil if Explain
-// does not give that text for the same fields.
-func RecoverWording(r *boardpb.Result) *boardpb.Wording {
-	if !strings.Contains(r.GetHint(), "raftboard ") { // the frequent refusals name no command
-		return nil
-	}
-	again := proto.CloneOf(r)
-	again.Message = ""
-	return hint.Behind(r.Hint, Explain(again).HintWording)
 }
 
 func hintArgument(r *boardpb.Result, name string) string {

@@ -2096,12 +2096,6 @@ export interface Answers {
     dry_run?: boolean;
     skipped?: number;
   };
-  /** POST /v1/boards/{board}/items/reopen */
-  reopenItems: Result & {
-    count: number;
-    dry_run?: boolean;
-    skipped?: number;
-  };
   /** POST /v1/boards/{board}/items/retry */
   retryItems: Result & {
     count: number;
@@ -2113,12 +2107,6 @@ export interface Answers {
     outdated_keys?: string[];
     skipped?: number;
     withdrawn?: number;
-  };
-  /** POST /v1/boards/{board}/items/unpark */
-  unparkItems: Result & {
-    count: number;
-    dry_run?: boolean;
-    skipped?: number;
   };
   /** GET /v1/boards/{board}/keys */
   listKeys: {

@@ -8,8 +8,7 @@ type View interface {
 	GetAdviceTo() uint32
 }
 
-// InView returns the text of a view with other advice in its footer. An older node does not say where its advice
-// stands, so its text stays as it is.
+// InView returns the text of a view with other advice in its footer. A text without advice stays as it is.
 func InView(v View, advice string) string {
 	text, from, to := v.GetText(), int(v.GetAdviceFrom()), int(v.GetAdviceTo())
 	if from >= to || to > len(text) {

@@ -63,30 +63,6 @@ func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
 	return nil
 }
 
-// BehindCommand is Behind for a text that is exactly one command. sent is the data that the node sent with the text. An older
-// node sends none, and BehindCommand then tries each action, with the command's words in its placeholders.
-func BehindCommand(text string, sent *boardpb.Wording) *boardpb.Wording {
-	candidates := []*boardpb.Wording{sent}
-	for name, a := range Actions {
-		rest, named := strings.CutPrefix(text, "raftboard "+a.Command)
-		if sent != nil || !named || a.Command == "" {
-			continue
-		}
-		// Build the template "{NAME $a $b}". The names $a and $b are made up, and their values are the words that follow the command.
-		w := &boardpb.Wording{Template: "{" + name}
-		given := strings.Fields(rest)
-		for i, form := range strings.Fields(a.Args) {
-			if strings.Contains(form, "$") && i < len(given) {
-				w.Template += fmt.Sprintf(" $%c", 'a'+i)
-				w.Args = append(w.Args, given[i])
-			}
-		}
-		w.Template += "}"
-		candidates = append(candidates, w)
-	}
-	return Behind(text, candidates...)
-}
-
 // A word stands in a template after the name of an action.
 type word struct {
 	text    string

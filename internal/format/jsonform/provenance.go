@@ -76,6 +76,6 @@ func whyRow(r *wirepb.WhyRow, command string) Object {
 	o := Obj("what", r.GetWhat(), "who", r.GetWho(), "about", r.GetAbout(), "since", Time(r.GetSinceWallMs()))
 	o.AddSet("ends_in_ms", r.GetEndsInMs())
 	o.AddSet("command", command)
-	o.AddSet("route", hint.HTTP(hint.BehindCommand(r.GetCommand(), r.GetCommandWording())))
+	o.AddSet("route", hint.HTTP(hint.Behind(r.GetCommand(), r.GetCommandWording())))
 	return o
 }

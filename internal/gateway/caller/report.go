@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/counts"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -19,9 +18,7 @@ func WithReport(ctx context.Context, report *boardpb.Report) context.Context {
 	return context.WithValue(ctx, reportKey{}, report)
 }
 
-// applyWithReport sends a command with the reports of the attempts that it ends. The leases must
-// end even if an older cluster refuses the reports. So it tries again without what needs feature
-// level 6, and then, as for a cluster below level 4, without any report.
+// applyWithReport sends a command with the reports of the attempts that it ends.
 func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	report, _ := ctx.Value(reportKey{}).(*boardpb.Report)
 	var attempts []*boardpb.AttemptReport
@@ -33,23 +30,8 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 	if len(attempts) == 0 {
 		return c.Conn.Apply(ctx, request)
 	}
-	withReport := func() *wirepb.ApplyRequest { // each try needs a copy, because the server writes into a command
-		clone := proto.CloneOf(request)
-		clone.Command.WithReport = &boardpb.Report{Attempts: attempts}
-		return clone
-	}
-	response := c.Conn.Apply(ctx, withReport())
-	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-		return response
-	}
-	plain := withReport()
-	plain.Command = counts.BelowLevel6(plain.Command) // nil if the reports use nothing of level 6
-	if plain.Command != nil {
-		response = c.Conn.Apply(ctx, plain)
-	}
-	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-		return response
-	}
+	request = proto.CloneOf(request) // the caller may send its own again
+	request.Command.WithReport = &boardpb.Report{Attempts: attempts}
 	return c.Conn.Apply(ctx, request)
 }
 

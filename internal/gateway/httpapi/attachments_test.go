@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -179,20 +178,6 @@ func TestABadUploadIsRefusedBeforeItsBody(t *testing.T) {
 			"Content-Range: bytes 1-1/2": 400, "Origin: https://other.example": 403, "Sec-Fetch-Site: cross-site": 403} {
 			c.call(status, "POST /uploads?name=a", "x", header)
 		}
-	})
-}
-
-func TestFilesAreRefusedBelowFeatureLevel4(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 3 }}, func(_ *testing.T, c *session) {
-		const refused = `{"code":"not_active"}`
-		c = c.with(takesFiles)
-		files := `"attachments":[{"name":"a","size":1,"sha256":"` + strings.Repeat("0", 64) + `","ticket":"t"}]`
-		c.call(409, "POST /uploads?name=a", "x").want(refused)
-		// These two fall back to older commands, which must not drop the files.
-		c.call(409, "POST /items", `{"key":"claims/a","value":1,`+files+`}`).want(refused)
-		c.call(409, c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("complete"), `{"next":"claims/*",`+files+`}`).want(refused)
-		c.call(200, "PUT /settings", c.call(200, "GET /settings", "").body)
 	})
 }
 

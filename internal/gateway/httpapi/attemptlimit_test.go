@@ -3,9 +3,6 @@ package httpapi_test
 import (
 	"testing"
 	"time"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 func TestAClaimsMaxAttemptsParksTheItem(t *testing.T) {
@@ -23,15 +20,6 @@ func TestAClaimsMaxAttemptsParksTheItem(t *testing.T) {
 		c.call(200, "POST /claims", limited).want(`{"key":"claims/c"}`)
 		time.Sleep(time.Minute)
 		c.call(200, "GET /claims?state=parked", "").want(`{"claims":[{"key":"claims/a"},{"key":"claims/b"},{"key":"claims/c"}]}`)
-	})
-}
-
-func TestMaxAttemptsIsRefusedAtFeatureLevel2(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
-		c.call(409, "POST /claims", `{"key":"claims/a","max_attempts":1,"wait_ms":1000}`).want(`{"code":"not_active"}`)
-		a := c.call(200, "POST /claims", `{"key":"claims/a"}`)
-		c.call(200, a.leaseRoute("complete"), `{"next":"claims/*","max_attempts":1}`).want(`{"outcome":"ok","claim":{"code":"not_active"}}`)
 	})
 }
 

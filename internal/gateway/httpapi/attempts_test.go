@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 const logsOfA = "GET /logs?key=claims/a"
@@ -100,17 +97,6 @@ func TestAWorkerThatFailsIsToldToPause(t *testing.T) {
 	})
 }
 
-func TestProcessesAndLastReportsDoNoHarmBelowFeatureLevel4(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 3 }}, func(_ *testing.T, c *session) {
-		c.call(200, "POST /items", threeItems)
-		a := c.call(200, "POST /claims"+workerLoop(c, "gpu-1"), claimNext)
-		c.call(200, a.leaseRoute("complete"), `{"next":"claims/*","report":{"log":"x"}}`).want(`{"claim":{"key":"claims/b"}}`)
-		last := c.call(200, "POST /claims", `{"next":"claims/*","process":{"host":"gpu-1"}}`).text("lease")
-		c.call(200, "POST /claims/finish", `{"items":[{"lease":"`+last+`","fail":{"report":{"log":"x"}}}]}`).want(`{"refused":0}`)
-	})
-}
-
 func TestResultsWaitUntilNothingMoreCanHappen(t *testing.T) {
 	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
@@ -120,7 +106,7 @@ func TestResultsWaitUntilNothingMoreCanHappen(t *testing.T) {
 		c.call(409, wait+"0", "").want(`{"outcome":"timeout","counts":{"ready":1},"next_step":"wait"}`)
 		c.call(200, "POST /claims", `{"next":"claims/*","max_attempts":1,"time_limit_ms":40000}`)
 		c.call(200, wait+"60000", "").want(`{"all_done":false,"unfinished":[{"status":"parked"}]}`)
-		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
+		c.call(200, "POST /items/retry", `{"status":"parked","key":"claims/a"}`)
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), `{"result":9}`)
 		c.call(200, wait+"0", "").want(`{"all_done":true,"results":[{"result":9}]}`)
 	})

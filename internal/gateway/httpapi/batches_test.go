@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 // postNumbered posts claims/FROM to claims/TO-1, each with its number as the value.
@@ -120,16 +117,14 @@ func TestAFinishClaimsARetriedItemAloneOnRequest(t *testing.T) {
 
 func TestARetriedItemStaysAloneWhenAFinishTakesSeveralCommits(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }}, func(_ *testing.T, c *session) {
-			c.postNumbered(0, 2)
-			first := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`)
-			c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`).endings(`"fail":{"retry_after_ms":0}`)+`}`)
-			c.postNumbered(2, 4)
-			c.call(200, "POST /claims/finish", `{"next":"claims/*","count":256,"retries_alone":true,`+first.endings(completed)+`}`).
-				want(`{"claims":[{"attempt":2}],"no_more":{"field":"runs_alone"}}`)
-		})
-	}
+	run(t, func(_ *testing.T, c *session) {
+		c.postNumbered(0, 2)
+		first := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`)
+		c.call(200, "POST /claims/finish", `{`+c.call(200, "POST /claims/batch", `{"next":"claims/*","count":1}`).endings(`"fail":{"retry_after_ms":0}`)+`}`)
+		c.postNumbered(2, 4)
+		c.call(200, "POST /claims/finish", `{"next":"claims/*","count":256,"retries_alone":true,`+first.endings(completed)+`}`).
+			want(`{"claims":[{"attempt":2}],"no_more":{"field":"runs_alone"}}`)
+	})
 }
 
 func TestOneCallRenewsABatch(t *testing.T) {
@@ -178,18 +173,5 @@ func TestTheLargestBatchAndBadOnes(t *testing.T) {
 		all := batch.endings(strings.Fields(strings.Repeat(completed+" ", 256))...)
 		c.call(200, "POST /claims/finish", `{"next":"claims/*",`+all+`}`).want(`{"refused":0,"no_more":null}`)
 		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"done":256,"held":256}}`)
-	})
-}
-
-func TestABatchGoesOneByOneBelowFeatureLevel3(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
-		c.postNumbered(0, 3)
-		batch := c.call(200, "POST /claims/batch", `{"next":"claims/*","count":2}`)
-		finish := `{"next":"claims/*",` + batch.endings(completed, `"release":{"retry_after_ms":1}`) + `}`
-		for range 2 {
-			c.call(200, "POST /claims/finish", finish, "Idempotency-Key: f").
-				want(`{"results":[{"outcome":"ok"},{"code":"not_active"}],"claims":[{"key":"claims/2"}]}`)
-		}
 	})
 }

@@ -66,10 +66,6 @@ func claim(q *request, in *struct {
 	case err != nil:
 		return nil, err
 	case len(grants) == 0:
-		// An old client that knows no cancelled items would wait for such an item for ever, so it gets an error code instead.
-		if in.Wait > 0 && q.knowsNoCancel() {
-			endWaitForCancelled(res)
-		}
 		return nil, refuse(res)
 	case len(in.Keys) == 0:
 		return q.grantJSON(grants[0]), nil
@@ -144,9 +140,8 @@ func listClaims(q *request, in *struct {
 	}
 	rows := slices.DeleteFunc(page.Leases, func(row *wirepb.LeaseRow) bool {
 		status := row.Lease.Status().Word()
-		// Of parked and cancelled items, drop the kind that the caller has not asked for. An old client that knows no cancelled items
-		// gets both kinds.
-		if row.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED && !slices.Contains(in.States, status) && !q.knowsNoCancel() {
+		// Of parked and cancelled items, drop the kind that the caller has not asked for.
+		if row.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED && !slices.Contains(in.States, status) {
 			return true
 		}
 		return row.Lease.Attempts < in.MinAttempts || len(in.Status) > 0 && !slices.Contains(in.Status, status)

@@ -10,11 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/gateway/lease"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -248,26 +245,6 @@ func TestAClaimPassesTheLowestRateLimit(t *testing.T) {
 	})
 }
 
-func TestClaimsWorkAtFeatureLevel1(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
-		c.call(409, "POST /claims", `{"next":"claims/*","wait_ms":1}`).want(`{"outcome":"timeout"}`)
-		b := c.Dial("poster").Board("default")
-		for i := range state.ClaimScan + 1 {
-			if _, err := b.Set(t.Context(), fmt.Sprint("claims/other-", i), []byte("0"), client.SetOptions{}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		defer c.postItemLater(time.Second)()
-		const behindTheRest = `{"next":"claims/a*","wait_ms":60000}`
-		got := c.call(200, "POST /claims", behindTheRest, "Idempotency-Key: k")
-		c.call(200, "POST /claims", behindTheRest, "Idempotency-Key: k").want(`{"lease":"` + got.text("lease") + `"}`)
-		c.call(409, got.leaseRoute("fail"), `{"park":true}`).want(`{"code":"not_active"}`)
-		c.call(200, got.leaseRoute("release"), `{"refund":true}`)
-		c.call(409, "POST /items", `{"key":"claims/b","value":1,"priority":0}`).want(`{"code":"not_active"}`)
-	})
-}
-
 func TestALoopRenewsAndReleasesItsLeases(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
@@ -322,9 +299,9 @@ func TestMalformedClaimsAndItemsNameTheField(t *testing.T) {
 			{"/items", `{"items":[]}`, "items"},
 			{"/items", `{"priority":0,"items":[` + itemA + `]}`, "items"},
 			{"/items", `{"key":"claims/a"}`, "value"},
-			{"/items/reopen", `{}`, "key"},
-			{"/items/reopen", `{"key":"claims/a","dry_run":true}`, "key"},
-			{"/items/unpark", `{"pattern":"claims/*"}`, "expect"},
+			{"/items/release", `{}`, "key"},
+			{"/items/release", `{"key":"claims/a","dry_run":true}`, "key"},
+			{"/items/release", `{"pattern":"claims/*"}`, "expect"},
 		} {
 			c.call(400, "POST "+bad[0], bad[1]).want(`{"field":"` + bad[2] + `"}`)
 		}

@@ -30,24 +30,21 @@ func (c *session) waitForMembers() <-chan *reply {
 	return answer
 }
 
-func TestNodesRecordTheirURLsAtLevel6AndAfterEachRestart(t *testing.T) {
-	level, port := uint32(5), ":8972"
+func TestNodesRecordTheirURLsAfterEachRestart(t *testing.T) {
+	port := ":8972"
 	runCluster(t, clustertest.Options{Nodes: 3, Configure: func(i int, cfg *transport.Config) {
 		if i == 2 {
-			cfg.MaxFeatureLevel, cfg.HTTPAddr = level, strings.Replace(cfg.HTTPAddr, ":8972", port, 1)
+			cfg.HTTPAddr = strings.Replace(cfg.HTTPAddr, ":8972", port, 1)
 		}
 		if port == "" {
 			cfg.HTTPAddr = ""
 		}
 	}}, func(t *testing.T, c *session) {
 		restart := func(onPort string) {
-			level, port = 0, onPort
+			port = onPort
 			must(t, c.Stop(2))
 			c.Restart(2)
 		}
-		time.Sleep(5 * time.Second)
-		c.awaitURLs()
-		restart(":8972")
 		c.awaitURLs(c.URL(0), c.URL(1), c.URL(2))
 		restart(":9000")
 		c.awaitURLs(c.URL(0), c.URL(1), strings.Replace(c.URL(2), ":8972", ":9000", 1))

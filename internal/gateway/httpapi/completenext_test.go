@@ -3,9 +3,6 @@ package httpapi_test
 import (
 	"testing"
 	"time"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 const threeItems = `{"items":[` + itemA + `,{"key":"claims/b","value":2},{"key":"claims/c","value":3}]}`
@@ -32,15 +29,5 @@ func TestACompletionClaimsTheNextItem(t *testing.T) {
 		d := c.call(200, "POST /claims", `{"key":"claims/d"}`)
 		c.call(200, d.leaseRoute("complete"), `{"next":"facts/*"}`).want(`{"outcome":"ok","claim":{"code":"wrong_mode"}}`)
 		c.call(200, c.call(200, "POST /claims", `{"key":"claims/z"}`).leaseRoute("complete"), `{"next":"claims/*","ttl_ms":0}`).want(`{"claim":{"field":"ttl_ms"}}`)
-	})
-}
-
-func TestACompletionStandsWithoutItsClaimAtFeatureLevel1(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(_ *testing.T, c *session) {
-		a := c.call(200, "POST /claims", `{"key":"claims/a"}`)
-		for range 2 {
-			c.call(200, a.leaseRoute("complete"), claimNext, "Idempotency-Key: a").want(`{"outcome":"ok","claim":{"code":"not_active"}}`)
-		}
 	})
 }

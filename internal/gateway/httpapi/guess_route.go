@@ -104,7 +104,8 @@ func (g *guess) cutVerb(words []string) (verb string, rest []string) {
 	last := len(words) - 1
 	belowQueue := last > 1 && hasWord(queueWords, words[0])
 	belowClaims := last > 0 && words[0] == "claims"
-	endsInVerb := belowQueue || belowClaims
+	belowItems := last == 1 && words[0] == "items" && hasWord("reopen unpark", words[last]) // both could also name a queue
+	endsInVerb := belowQueue || belowClaims || belowItems
 	if belowQueue && hasWord("messages message send", words[last]) { // other queue systems call their items messages
 		return "items", words[1:last]
 	}

@@ -22,7 +22,8 @@ import (
 //	json:"ttl_ms"      a member of the body, which is an object; an empty body counts as {}
 //	body:"value"       the whole body; a jsonform.Raw gets its bytes unchanged, and an io.Reader gets them unread
 //
-// A field may also have required:"true", enum:"one two" and doc:"A sentence.". Its type is a string,
+// A field may also have required:"true", enum:"one two" and doc:"A sentence.". With hidden:"true", neither the
+// OpenAPI document nor a hint names a member. A field's type is a string,
 // bool, number, millis or jsonform.Raw, or a pointer, slice, map or struct of these. A pointer tells
 // an absent value from zero. The fields of an embedded struct count as the outer struct's own.
 type input struct {
@@ -34,6 +35,7 @@ type field struct {
 	index    []int
 	typ      reflect.Type
 	required bool
+	hidden   bool
 	enum     []string
 	doc      string
 	members  []field // of the struct that typ is or contains
@@ -51,7 +53,7 @@ func fieldsOf(t reflect.Type, tag string) (fields []field) {
 		for _, f := range reflect.VisibleFields(t) {
 			if name, _, _ := strings.Cut(f.Tag.Get(tag), ","); name != "" && name != "-" {
 				fields = append(fields, field{name: name, index: f.Index, typ: f.Type, required: f.Tag.Get("required") == "true",
-					enum: strings.Fields(f.Tag.Get("enum")), doc: f.Tag.Get("doc"), members: fieldsOf(f.Type, "json")})
+					hidden: f.Tag.Get("hidden") == "true", enum: strings.Fields(f.Tag.Get("enum")), doc: f.Tag.Get("doc"), members: fieldsOf(f.Type, "json")})
 			}
 		}
 	}
@@ -120,9 +122,11 @@ func (in *input) decodeQuery(query string, into reflect.Value) error {
 // unknownName refuses a name that is not among the known fields. The misplaced fields belong in another
 // part of the request. If the name is one of those, the text in move becomes the hint.
 func unknownName(kind, name string, known, misplaced []field, move string) error {
-	names := make([]string, len(known))
-	for i, f := range known {
-		names[i] = f.name
+	var names []string
+	for _, f := range known {
+		if !f.hidden {
+			names = append(names, f.name)
+		}
 	}
 	hint := "use one of: " + strings.Join(names, ", ")
 	if indexOf(misplaced, name) >= 0 {

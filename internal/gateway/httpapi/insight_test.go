@@ -10,8 +10,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 // attempt claims a key and ends the lease by a route.
@@ -85,7 +83,7 @@ func TestFailuresAreGroupedAndASearchListsOneGroup(t *testing.T) {
 		c.attempt("claims/p6", "fail", `{"reason":"HTTP 500 for claims/p6 after 1 ms","park":true}`)
 		c.attempt("claims/p7", "release", `{}`)
 		c.attempt("claims/p8", "fail", `{"reason":"HTTP 500 for claims/p8 after 1 ms","park":true}`)
-		c.call(200, "POST /items/unpark", `{"key":"claims/p8"}`)
+		c.call(200, "POST /items/retry", `{"status":"parked","key":"claims/p8"}`)
 		c.call(200, "POST /claims", `{"key":"claims/p8"}`)
 
 		id := c.call(200, "GET /failures", "").want(`{"total":5,"parked":2,"others":0,"groups":[
@@ -355,21 +353,5 @@ func TestRunsGroupNestedKeysWithinThePattern(t *testing.T) {
 		c.call(200, "GET /runs?pattern=claims/*/y/*", "").want(`{"runs":[{"counts":{"pattern":"claims/a/y/*","held":1},"sums":{"tokens":7}}]}`)
 		c.call(200, "GET /runs?pattern=claims/*", "").want(`{"runs":[]}`)
 		c.call(400, "GET /runs?pattern=claims//", "")
-	})
-}
-
-func TestTheReadsThatExplainAQueueWorkAtLevel1(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
-		c.call(200, "PUT /keys/claims/a", "1")
-		c.call(200, "PUT /keys/claims/b", "2")
-		c.attempt("claims/a", "complete", `{"result":3}`)
-		c.attempt("claims/b", "fail", `{"reason":"no route to 10.0.0.7"}`)
-		c.call(200, "GET /search?previews=true", "").want(`{"matches":[{"input":{"text":"1"},"result":{"text":"3"}},{"error":{"text":"~no route"}}]}`)
-		c.call(200, "GET /failures", "").want(`{"groups":[{"reason":"no route to <n>"}]}`)
-		c.call(200, "GET /graph?key=claims/b", "").want(`{"nodes":[{"status":"ready"}],"edges":[]}`)
-		c.call(200, "GET /workers", "").want(`{"workers":[{"done":1,"failed":1}]}`)
-		c.call(200, "GET /activity?points=1&window_ms=604800000", "").want(`{"truncated":false}`)
-		c.call(200, "GET /forecast", "").want(`{"queues":[{"left":1,"unknown":null}]}`)
 	})
 }

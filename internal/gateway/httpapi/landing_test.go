@@ -73,7 +73,7 @@ func TestOnlyThePresentResultShowsACommit(t *testing.T) {
 		c.wantLanding("results", `{"stage":"landed","files":["a"],"files_changed":7,"ignored":["bin/x"],`+aCommit+`}`)
 		c.call(200, "GET /why/claims/a", "").want(`{"landings":[{"stage":"landed","sent_back":null}]}`)
 
-		c.call(200, "POST /items/reopen", `{"key":"claims/a"}`)
+		c.call(200, "POST /items/retry", `{"status":"done","key":"claims/a"}`)
 		c.wantLanding("unfinished", "null")
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), `{}`)
 		c.wantLanding("results", "null")

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -215,17 +214,6 @@ func TestMalformedLocksNameTheField(t *testing.T) {
 			{"/inbox/read", `{}`, "through"},
 		} {
 			c.call(400, "POST "+bad[0], bad[1]).want(`{"field":"` + bad[2] + `"}`)
-		}
-	})
-}
-
-func TestBelowLevel3TheTeamsWritesAreRefusedAndItsReadsWork(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(t *testing.T, c *session) {
-		c.call(409, "POST /locks", lockWaiting).want(`{"code":"not_active"}`)
-		c.call(409, "POST /inbox", `{"to":"bob","text":"hello"}`).want(`{"code":"not_active"}`)
-		for _, route := range []string{"locks", "inbox", "news", "who"} {
-			c.call(200, "GET /"+route, "")
 		}
 	})
 }

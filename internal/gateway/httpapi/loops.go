@@ -3,7 +3,6 @@ package httpapi
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/gateway/lease"
 )
 
 func loopRoutes() group {
@@ -45,16 +44,16 @@ func openLoop(q *request, in *struct {
 		process
 		WorkerID string `json:"worker_id" doc:"The same in all loops of a worker, and new at each start; at most 32 characters, as in host. It needs pattern."`
 		Pattern  string `json:"pattern" doc:"The items that the worker takes. Its claims may then answer left_to_others or backing_off."`
-		Alone    bool   `json:"backs_off_alone" doc:"Back off after a series of failures even if no other worker does better."`
+		Alone    bool   `json:"backs_off_alone" hidden:"true"`
 		Policy   *struct {
 			Slots      uint32 `json:"slots" doc:"From 2 on, each slot is judged by itself. After the answer left_to_other_slots, let the other idle slots claim."`
-			RetryFor   int64  `json:"retry_for_ms" doc:"The board pauses a failed item, and parks it once it has used its attempts and its pauses add up to this time. Send fail without a delay, and park only bad items. After the answer slot_paused, only that slot rests. At most a day, and not with ride_out_ms; it needs feature level 6."`
-			RideOut    *int64 `json:"ride_out_ms" doc:"How long last attempts wait while everybody fails. Claims may then answer riding_out."`
-			UntilEmpty bool   `json:"until_empty" doc:"The worker ends with its queue, which shortens the default of ride_out_ms."`
+			RetryFor   int64  `json:"retry_for_ms" doc:"The board pauses a failed item, and parks it once it has used its attempts and its pauses add up to this time. Send fail without a delay, and park only bad items. After the answer slot_paused, only that slot rests. At most a day."`
+			RideOut    *int64 `json:"ride_out_ms" hidden:"true"`
+			UntilEmpty bool   `json:"until_empty" doc:"The worker ends with its queue, so last attempts wait less while everybody fails."`
 			Finishes   bool   `json:"finishes_work" doc:"Take items past a spent budget if this host has kept their output. Such a claim has finish_only, and you must not run its job."`
 			Draining   bool   `json:"draining" doc:"The whole worker claims nothing more, so no item waits for it."`
-		} `json:"policy" doc:"How the board treats the worker when its jobs fail. It is refused below feature level 5."`
-	} `json:"process" doc:"Where the loop's holder runs. Below feature level 4 it is left out."`
+		} `json:"policy" doc:"How the board treats the worker when its jobs fail."`
+	} `json:"process" doc:"Where the loop's holder runs."`
 }) (jsonform.Object, error) {
 	op := &boardpb.LoopOpen{Nonce: in.Nonce, TtlMs: in.TTL, Label: in.Label, ParentLoop: in.Parent}
 	if p := in.Process; p != nil {
@@ -65,7 +64,24 @@ func openLoop(q *request, in *struct {
 				UntilEmpty: v.UntilEmpty, Draining: v.Draining, FinishesWork: v.Finishes}
 		}
 	}
-	return written(lease.OpenLoop(q.ctx, q.board, op))
+	if err := q.refuseRemovedOptions(op.Process); err != nil {
+		return nil, err
+	}
+	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}}))
+}
+
+// refuseRemovedOptions refuses the members that retry_for_ms has replaced. The Python and TypeScript packages of 0.6.0 may still
+// send them, because their workers must keep running while the nodes are upgraded.
+func (q *request) refuseRemovedOptions(p *boardpb.Process) error {
+	const hint = "leave it out; to outlast an outage, send process.policy.retry_for_ms"
+	switch agent := q.r.UserAgent(); {
+	case agent == "raftboard-python", agent == "raftboard-typescript":
+	case p.GetBacksOffAlone():
+		return badRequest("process.backs_off_alone", hint, "backs_off_alone has been removed")
+	case p.GetPolicy() != nil && p.Policy.RideOutMs != nil:
+		return badRequest("process.policy.ride_out_ms", hint, "ride_out_ms has been removed")
+	}
+	return nil
 }
 
 type loopPath struct {

@@ -2,9 +2,6 @@ package httpapi_test
 
 import (
 	"testing"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 func TestItemsArePostedUnderALeaseOnlyWhileItIsHeld(t *testing.T) {
@@ -17,17 +14,5 @@ func TestItemsArePostedUnderALeaseOnlyWhileItIsHeld(t *testing.T) {
 		c.call(409, "POST /items?lease="+lease, `{"key":"claims/late","value":3}`).want(`{"code":"stale_lease"}`)
 		c.call(404, "GET /keys/claims/late", "")
 		c.call(400, "POST /items?lease=", `{"key":"claims/late","value":3}`)
-	})
-}
-
-func TestOnlyAPlainItemIsPostedUnderALeaseAtFeatureLevel2(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
-		lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
-		c.call(200, "POST /items?lease="+lease, `{"key":"claims/a","value":1}`).want(`{"posted":1}`)
-		c.call(409, "POST /items?lease="+lease, `{"key":"claims/b","value":1,"priority":0}`).want(`{"code":"not_active"}`)
-		c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
-		c.call(409, "POST /items?lease="+lease, `{"key":"claims/late","value":3}`).want(`{"code":"stale_lease"}`)
-		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"ready":1}}`)
 	})
 }

@@ -24,10 +24,6 @@ func queueRoutes() group {
 			handler: handle(postAndAwait), answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
-		{method: "POST", path: onBoard + "/items/reopen", id: "reopenItems", summary: "Make done items claimable again",
-			handler: handle(reopenItems), answer: requeued},
-		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
-			handler: handle(unparkItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
 			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
@@ -142,17 +138,6 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	}
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
-	hasOptions := in.Priority != nil || in.Delay != 0 || in.For != ""
-	plain := !hasOptions && len(in.Needs)+len(in.After)+len(in.Attachments) == 0
-	mayExist := in.SkipExisting || in.Identical || in.Child
-	fitsSet := single && plain && !mayExist
-	if errors.Is(err, client.ErrNotActive) && fitsSet && in.Backlog == nil {
-		// The cluster's feature level is too low for this Enqueue: level 1 has no Enqueue, and level 2 has none
-		// under a lease. A Set that creates the item's key also posts the item, so we send that instead.
-		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
-		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
-		tally = &boardpb.Tally{Posted: 1}
-	}
 	if refusal, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrBadKey) && in.Items[0].Key == "" {
 		refusal.Result.Hint = `add "to":"QUEUE" to the body, and the key is generated; or give each item a "key"`
 		refusal.Result.HintWording = nil // this is the structured form of the hint that was replaced
@@ -185,9 +170,6 @@ func getQueue(q *request, in *struct {
 		}
 	}
 	got, read, err := count(q.ctx, in.Pattern, opts)
-	if err == nil && q.knowsNoCancel() {
-		err = q.cancelledAsParked(in.Pattern, got, opts)
-	}
 	if err != nil {
 		return nil, err
 	}

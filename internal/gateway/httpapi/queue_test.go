@@ -30,8 +30,8 @@ func TestAQueueFromPostToPurge(t *testing.T) {
 		c.call(200, "GET /claims?state=free&state=parked&min_attempts=1", "").want(`{"claims":[{"key":"claims/a"}]}`)
 		c.call(200, "GET /claims?state=free&limit=1", "").want(`{"next":"claims/last"}`)
 
-		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
-		c.call(409, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"code":"wrong_state"}`)
+		c.call(200, "POST /items/retry", `{"status":"parked","key":"claims/a"}`)
+		c.call(409, "POST /items/retry", `{"status":"parked","key":"claims/a"}`).want(`{"code":"wrong_state"}`)
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), `{"result":0}`)
 		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1,"posted_pos":1}]}`).text("next")
 		c.call(200, "GET /results?pattern=claims/*&after="+next, "").want(`{"results":[{"result":1e2}],"next":null}`)
@@ -64,7 +64,7 @@ func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
 		c.call(200, "POST /items/release", two, "Idempotency-Key: k").want(`{"count":2,"replayed":true}`)
 		ann.call(200, "POST /claims", `{"keys":["claims/a","claims/b"]}`)
 		c.call(200, "POST /items/release", two, "Idempotency-Key: k")
-		c.call(400, "POST /items/reopen", two, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
+		c.call(400, "POST /items/retry", two, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
 		c.call(200, "GET /claims", "").want(`{"claims":[{"lease":null},{"lease":null},{"lease":"~other"}]}`)
 	})
 }
@@ -108,10 +108,6 @@ func TestBulkActionsGoBeyondOnePage(t *testing.T) {
 			}
 		}
 		finishAll(1)
-		c.call(409, "POST /items/reopen", `{"pattern":"claims/*","expect":1000}`).want(`{"got":1200}`)
-		c.call(200, "POST /items/reopen", `{"pattern":"claims/*","dry_run":true}`).want(`{"count":1200}`)
-		c.call(200, "POST /items/reopen", `{"pattern":"claims/*","expect":1200}`)
-		finishAll(2)
 		first := c.call(200, "POST /purge", `{"pattern":"claims/*"}`, "Idempotency-Key: k").want(`{"purged":1200}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*"}`, "Idempotency-Key: k").want(first.body)
 	})

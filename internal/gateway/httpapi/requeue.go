@@ -18,7 +18,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// This file puts items back into the queue: one by its key, or all that match a filter. A filter
+// This file takes items from their holders, or ends their delays: one by its key, or all that match a filter. A filter
 // takes one command for each item, so its caller must say how many items it expects.
 
 // requeueAtOnce is how many commands of one request are in flight, so that they share commits.
@@ -51,18 +51,6 @@ func releaseItems(q *request, in *struct {
 	}
 	return in.requeue(q, state, func(key string, generation *uint64) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: key, IfGeneration: generation, Reason: in.Reason}}}
-	})
-}
-
-func reopenItems(q *request, in *itemSelection) (jsonform.Object, error) {
-	return in.requeue(q, "done", func(key string, generation *uint64) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: key, IfGeneration: generation}}}
-	})
-}
-
-func unparkItems(q *request, in *itemSelection) (jsonform.Object, error) {
-	return in.requeue(q, "parked", func(key string, generation *uint64) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation}}}
 	})
 }
 
@@ -134,8 +122,8 @@ func unexpectedCount(expected, count uint64) *boardpb.Result {
 		Hint:    "look at them with GET /claims, and send a new request with their count"}
 }
 
-// describe returns a text that tells one request from another, for markFirstTry. Without a failure,
-// the text must stay that of version 0.2.0, because a node of that version may get the retry.
+// describe returns a text that tells one request from another, for markFirstTry. It must not change, because a node of
+// the previous release may get the retry.
 func (in itemFilter) describe(state string) string {
 	return fmt.Sprintf("%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect) + in.Failure
 }
@@ -197,12 +185,9 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 	var changed atomic.Bool
 	var skipped atomic.Uint64
 	send := func(l *boardpb.Lease) error {
-		for generation := &l.Generation; ; {
-			_, err := q.bulkCommand("", command(l.Key, generation))
+		for {
+			_, err := q.bulkCommand("", command(l.Key, &l.Generation))
 			switch {
-			case errors.Is(err, client.ErrNotActive) && generation != nil:
-				generation = nil // feature level 1 can check only the state
-				continue
 			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
 				continue // our commands for the other items have used up the caller's rate limit, so try again
 			case errors.Is(err, client.ErrWrongState), errors.Is(err, client.ErrNotFound):
@@ -214,7 +199,8 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 			return err
 		}
 	}
-	for _, part := range prerequisitesFirst(items) {
+	slices.SortStableFunc(items, byPosting)
+	for part := range slices.Chunk(items, requeueAtOnce) {
 		var sending errgroup.Group
 		for _, l := range part {
 			sending.Go(func() error { return send(l) })

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestReopeningByPatternFollowsEditedPrerequisites(t *testing.T) {
+func TestARetryByPatternFollowsEditedPrerequisites(t *testing.T) {
 	t.Parallel()
 	for name, waits := range map[string]func(key string) string{
 		"needs":           func(key string) string { return `"needs":["` + key + `"]` },
@@ -24,7 +24,7 @@ func TestReopeningByPatternFollowsEditedPrerequisites(t *testing.T) {
 				for range want {
 					c.call(200, c.call(200, "POST /claims", `{"next":"claims/**"}`).leaseRoute("complete"), "{}")
 				}
-				c.call(200, "POST /items/reopen", `{"pattern":"claims/**","expect":4}`).want(`{"count":4,"skipped":null}`)
+				c.call(200, "POST /items/retry", `{"status":"done","pattern":"claims/**","expect":4}`).want(`{"count":4,"skipped":null}`)
 				if got := c.call(200, "GET /events?kind=reopen", "").column("events", "key"); !slices.Equal(got, want) {
 					t.Errorf("the items came back in the order %v, so a waiting worker would have run one on an old result", got)
 				}

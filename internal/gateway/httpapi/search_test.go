@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -47,8 +46,7 @@ func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
 func TestAnActionOnAnOlderGenerationChangesNothing(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
-		for action, step := range map[string][2]string{"release": {"heartbeat", "{}"}, "reopen": {"complete", "{}"},
-			"unpark": {"fail", `{"park":true}`}, "retry": {"fail", `{"retry_after_ms":600000}`}} {
+		for action, step := range map[string][2]string{"release": {"heartbeat", "{}"}, "retry": {"fail", `{"retry_after_ms":600000}`}} {
 			key := `{"key":"claims/` + action + `"`
 			c.call(200, "POST /items", key+`,"value":1}`)
 			c.call(200, c.call(200, "POST /claims", key+"}").leaseRoute("release"), "{}")
@@ -59,17 +57,6 @@ func TestAnActionOnAnOlderGenerationChangesNothing(t *testing.T) {
 			c.call(200, "POST /items/"+action, key+`,"if_generation":2}`)
 		}
 		c.call(400, "POST /items/release", `{"pattern":"claims/*","expect":0,"if_generation":1}`)
-	})
-}
-
-func TestLevel1RefusesAGenerationButStillReleasesInBulk(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
-		c.call(200, "POST /claims", `{"key":"claims/a"}`)
-		c.call(0, "POST /items/release", `{"key":"claims/a","if_generation":1}`).want(`{"code":"not_active"}`)
-		c.call(0, "POST /items/retry", `{"key":"claims/a"}`).want(`{"code":"not_active"}`)
-		c.call(200, "POST /items/release", `{"pattern":"claims/*","expect":1}`)
-		c.call(200, "GET /claims", "").want(`{"claims":[]}`)
 	})
 }
 

@@ -132,6 +132,9 @@ func structSchema(members []field) object {
 	properties := object{}
 	var required []string
 	for _, f := range members {
+		if f.hidden {
+			continue
+		}
 		properties[f.name] = described(f.schema(f.typ), f.doc)
 		if f.required {
 			required = append(required, f.name)

@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"slices"
 	"testing"
 
 	"raftboard/transport/clustertest"
@@ -74,22 +73,5 @@ func TestAnEventSourceGoesOnThroughAnOutage(t *testing.T) {
 		c.WaitReady()
 		cut.stream(path, "Last-Event-ID: "+s.lastID).next("message").want(`{"key":"facts/b"}`)
 		cut.call(400, "GET "+path, "", acceptStream, "Last-Event-ID: junk")
-	})
-}
-
-func TestReopeningByPatternBeginsWithThePrerequisites(t *testing.T) {
-	t.Parallel()
-	run(t, func(t *testing.T, c *session) {
-		c.call(200, "POST /items", `{"items":[{"key":"claims/e","value":1},{"key":"claims/d","value":1,"needs":["claims/e"]},
-			{"key":"claims/c","value":1,"needs":["claims/d"]},{"key":"claims/b","value":1,"needs":["claims/c"]},
-			{"key":"claims/a","value":1,"needs":["claims/b","claims/e"]}]}`)
-		for range 5 {
-			c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
-		}
-		c.call(200, "POST /items/reopen", `{"pattern":"claims/*","expect":5}`).want(`{"count":5,"skipped":null}`)
-		got := c.call(200, "GET /events?kind=reopen", "").column("events", "key")
-		if !slices.Equal(got, []string{"claims/e", "claims/d", "claims/c", "claims/b", "claims/a"}) {
-			t.Errorf("the items came back in the order %v, so a waiting worker would have run one on an old result", got)
-		}
 	})
 }

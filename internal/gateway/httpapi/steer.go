@@ -41,7 +41,7 @@ func cancelItems(q *request, in *struct {
 }
 
 // retryItems puts the items of a status back into the queue. If the request has none of status, dependents and
-// forget_steps, it merely ends delays, because that is what version 0.2.0 does.
+// forget_steps, it merely ends delays.
 func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
@@ -67,7 +67,7 @@ func retryItems(q *request, in *struct {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
 		return nil, refuse(res)
 	}
-	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // older clients expect the member count
+	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // the answer without a status has count too
 }
 
 // endedOtherwise returns a copy of the refusal in err if it says that the item is parked, cancelled or done.

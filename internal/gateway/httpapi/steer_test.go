@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 // post posts the items claims/NAME, whose inputs are their names.
@@ -253,42 +250,6 @@ func TestReleaseCanDelayAnItemAndTheNextClaimCanHaveATimeLimit(t *testing.T) {
 		}
 		c.call(400, grant.leaseRoute("complete"), `{"time_limit_ms":7000}`)
 		c.call(200, grant.leaseRoute("complete"), `{"next":"claims/*","time_limit_ms":7000}`).want(`{"claim":{"key":"claims/b","time_limit_in_ms":7000}}`)
-	})
-}
-
-func TestLevel2RefusesSteeringAndDropsNoOption(t *testing.T) {
-	t.Parallel()
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(t *testing.T, c *session) {
-		c.post("a")
-		grant := c.call(200, "POST /claims", `{"key":"claims/a"}`)
-		for _, r := range [][2]string{
-			{"POST /items", `{"key":"claims/b","value":1,"for":"ann"}`}, {"POST /items", `{"key":"claims/b","value":1,"after":["claims/a"]}`},
-			{"POST /items/cancel", `{"key":"claims/a"}`}, {"POST /items/retry", `{"pattern":"claims/*","status":"parked"}`},
-			{"POST /items/edit", `{"key":"claims/a","priority":1}`}, {"POST /queues", `{"pattern":"claims/*","paused":true}`},
-			{"POST /claims", `{"key":"claims/c","wait_ms":10,"time_limit_ms":1000}`}, {grant.leaseRoute("release"), `{"retry_after_ms":1000,"refund":true}`},
-		} {
-			c.call(0, r[0], r[1]).want(`{"code":"not_active"}`)
-		}
-		c.call(200, grant.leaseRoute("fail"), `{"retry_after_ms":600000}`)
-		c.call(200, "POST /items/retry", `{"key":"claims/a"}`).want(`{"count":1}`)
-	})
-}
-
-// The requests are those of the client's Worker._stop_if_empty and Claim.acquire.
-func TestTheReleasedPythonClientNeitherWaitsForACancelledItemNorMissesIt(t *testing.T) {
-	t.Parallel()
-	run(t, func(t *testing.T, c *session) {
-		c.post("a")
-		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`)
-		old := c.with("User-Agent:", "Content-Type: application/json") // Go sends no header for an empty User-Agent
-		const queue = "GET /queue?pattern=claims%2F%2A"
-		old.call(200, queue, "").want(`{"counts":{"parked":1,"cancelled":null,"done":0},"parked":[{"key":"claims/a"}]}`)
-		c.call(200, queue, "", "Content-Type: application/json").want(`{"counts":{"parked":0,"cancelled":1},"parked":[]}`)
-		old.call(200, "GET /claims?state=parked", "").want(`{"claims":[{"key":"claims/a"}]}`)
-		old.call(409, "POST /claims", `{"key":"claims/a","takeover":false}`).want(`{"outcome":"not_ready","code":null}`)
-		loop := old.call(200, "POST /loops", `{"nonce":"5f","label":"claim"}`).text("loop")
-		old.promptly(409, "POST /claims", `{"key":"claims/a","takeover":false,"loop":"`+loop+`","wait_ms":600000}`).
-			want(`{"code":"wrong_state","message":"~cancelled"}`)
 	})
 }
 

@@ -114,7 +114,6 @@ type claim struct {
 	completed  *boardpb.Result   // the answer to completion, once the board has accepted it
 
 	key       string // the idempotency key of the current command
-	after     uint64 // where the search of a long queue continues
 	confirmMs int64  // the time to confirm a provisional grant; 0: no grant is provisional
 	admitted  bool   // the request has passed the rate limit once
 	unsettled bool   // the board may have a wait or a grant of which the caller knows nothing
@@ -186,21 +185,16 @@ func transient(err error) bool {
 }
 
 // decide sends the claim until it gets an outcome to pass on to the caller. Where the first cases below
-// do not return, they change the command or its idempotency key, and the claim is sent again.
+// do not return, they change the idempotency key, and the claim is sent again.
 func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 	lostToCleanUp := false // the claim is sent again for this reason only once
 	for {
 		res, err := c.await(ctx)
 		switch {
-		case c.confirmMs > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)):
-			c.confirmMs = 0 // the cluster is at feature level 1, or was when the first try arrived
 		case err != nil:
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
 			c.key = subkey.Next(c.key)
-		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // feature level 1 searches a long queue in parts
-			c.key = subkey.Next(c.key)
-			c.after = res.Next
 		case !lostToCleanUp && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
 			c.key = subkey.Next(c.key)
 			lostToCleanUp = true
@@ -268,7 +262,7 @@ func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
 		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts, TimeLimitMs: c.TimeLimitMs}}}
 	if c.Next != "" {
-		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next, After: c.after,
+		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next,
 			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts, TimeLimitMs: c.TimeLimitMs}}
 	}
 	return c.send(ctx, c.loop, c.key, cmd)

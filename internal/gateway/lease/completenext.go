@@ -16,8 +16,8 @@ type Completed struct {
 }
 
 // CompleteAndClaimNext is Complete with op.Next, which claims another item in the same commit, for the loop (session)
-// that holds h. That grant is confirmed and cleaned up as in Claim. If the board cannot take both in one command, as at
-// feature level 1, it only completes, and Completed.Claim says why.
+// that holds h. That grant is confirmed and cleaned up as in Claim. If the board cannot take both in one command,
+// it only completes, and Completed.Claim says why.
 func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle, op *boardpb.Complete) (Completed, error) {
 	op.Key, op.Generation = h.Key, h.Generation
 	// admitted means that the request has passed the rate limit already.
@@ -32,9 +32,9 @@ func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle,
 	// The completion is done, but the claim is refused: this call is a retry, and the next lease has ended since the first try.
 	case c.completed != nil:
 		return Completed{Result: c.completed, Claim: refusalOf(err)}, nil
-	// The board cannot take both in one command, so only complete. ErrRequestIDReused counts too, because an earlier try at feature
-	// level 1 may have used the idempotency key for a plain completion.
-	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys), errors.Is(err, client.ErrRequestIDReused):
+	// The board cannot take both in one command, so only complete. ErrRequestIDReused counts too, because an earlier try
+	// that went this way has used the idempotency key for a plain completion.
+	case errors.Is(err, client.ErrLimitKeys), errors.Is(err, client.ErrRequestIDReused):
 		why := refusalOf(err)
 		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites, Attachments: op.Attachments})
 		return Completed{Result: res, Claim: why}, err

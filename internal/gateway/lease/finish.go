@@ -2,9 +2,7 @@ package lease
 
 import (
 	"context"
-	"errors"
 
-	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/inprocess"
 )
@@ -29,8 +27,7 @@ func (ls *Loops) Fail(ctx context.Context, who Caller, h Handle, op *boardpb.Fai
 	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
-// Release gives the item back. With refund the attempt does not count, except at feature level 1,
-// where every grant counts.
+// Release gives the item back. With refund the attempt does not count.
 func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool) (*boardpb.Result, error) {
 	return ls.ReleaseWith(ctx, who, h, &boardpb.Release{Refund: refund})
 }
@@ -38,12 +35,7 @@ func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool)
 // ReleaseWith is Release with a delay, a pause or a reason. It fills in the key and generation of op.
 func (ls *Loops) ReleaseWith(ctx context.Context, who Caller, h Handle, op *boardpb.Release) (*boardpb.Result, error) {
 	op.Key, op.Generation = h.Key, h.Generation
-	res, err := ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	if op.Refund && errors.Is(err, client.ErrNotActive) {
-		const refund = false // feature level 1 has no refunds, so release the item without one
-		return ls.Release(ctx, who, h, refund)
-	}
-	return res, err
+	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 }
 
 // Do sends a write that names the lease, in the loop (the session on the board) that holds the lease. If that loop is

@@ -110,21 +110,6 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	ls.cache[key] = entry
 }
 
-// OpenLoop opens a loop under the request's idempotency key. Below feature level 4 it does so without the process,
-// unless that process has a policy, in which case it returns the refusal.
-func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
-	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
-	// An older cluster refuses the process. If the feature level has risen since the first try, that
-	// try went without the process, and so its idempotency key now seems reused.
-	tooOld := errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)
-	if tooOld && op.Process != nil && op.Process.Policy == nil {
-		plain := proto.CloneOf(op)
-		plain.Process = nil
-		return OpenLoop(ctx, b, plain)
-	}
-	return res, err
-}
-
 // openAgentLoop returns the live loop of an agent's name, or opens one. The loop is "attached": the client uses it, but does not
 // renew it. Each call costs a commit, so Loops.With caches the loop's id.
 func openAgentLoop(ctx context.Context, who Caller) (*client.Loop, error) {

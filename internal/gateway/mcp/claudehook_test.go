@@ -9,7 +9,6 @@ import (
 
 	"raftboard/client"
 	"raftboard/internal/gateway/gatewaytest"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -80,15 +79,5 @@ func TestTheHookTellsTheNewsOnceAndWarnsOfAnOutage(t *testing.T) {
 			t.Errorf("after %v: %s", took, text)
 		}
 		c.Restart(0)
-	})
-}
-
-func TestTheHookIsSilentOnAClusterWithoutLocks(t *testing.T) {
-	t.Parallel()
-	level2 := clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.MaxFeatureLevel = 2 }}
-	gatewaytest.Run(t, level2, func(t *testing.T, c *gatewaytest.Cluster) {
-		h, _ := startBridge(t, c, "")
-		h.call(hook, edit("Edit", "a.go"), silent)
-		h.call(hook, args{"hook_event_name": "UserPromptSubmit"}, silent)
 	})
 }

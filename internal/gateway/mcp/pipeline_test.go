@@ -8,7 +8,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/gatewaytest"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
@@ -117,15 +116,5 @@ func TestAnAgentHearsOfOwedItems(t *testing.T) {
 		time.AfterFunc(time.Second, func() { must(b.SetQueue(t.Context(), &boardpb.QueueSet{Pattern: "claims/check-*", Open: new(false)})) })
 		h.call("bb_claim", args{"next": "claims/check-*", "wait": 5}, `timeout: .*To keep waiting`)
 		h.call("bb_claim", args{"next": "claims/check-*"}, `timeout: .*triggers wait for room.*Tell your user`)
-	})
-}
-
-func TestAnAgentPostsForItsItemOnAClusterThatKnowsNoJobs(t *testing.T) {
-	t.Parallel()
-	opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 3 }}
-	gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
-		enqueue(t, c, &boardpb.Item{Key: "claims/parent"})
-		h, _ := startBridge(t, c, "")
-		h.workOn("claims/*", func() { h.call("bb_post", args{"items": []args{{"key": "claims/child", "text": "x"}}}, `posted 1`) })
 	})
 }

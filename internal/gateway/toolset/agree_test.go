@@ -33,7 +33,7 @@ func TestADoneItemShowsItsTaskBesideItsResult(t *testing.T) {
 // A subagent's views and writes count for its parent, so only the version tells that the parent has missed one.
 func TestAWriteOfAFileCanNameTheVersionThatWasViewed(t *testing.T) {
 	t.Parallel()
-	atLevels(t, func(_ *testing.T, ann *model) {
+	run(t, func(_ *testing.T, ann, _ *model) {
 		const create = `mem_create {"path":"/shared_memory/a","file_text":%q,"expected_version":%d}`
 		ann.post("claims/a", `"x"`)
 		ann.call("not_found", ``, create, "parent", 1)

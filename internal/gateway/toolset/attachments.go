@@ -170,7 +170,7 @@ func fileLines(ref string, files []*boardpb.Attachment, room int) string {
 // results. It returns no error, because the model holds the item by now and must learn its lease.
 func itemFiles(ctx context.Context, b *client.Board, key string, room int) string {
 	page, _, err := b.Attachments(inprocess.Patient(ctx), &wirepb.AttachmentsQuery{Item: key}, client.ReadOptions{})
-	if err != nil && !errors.Is(err, client.ErrNotActive) { // an older cluster has no files
+	if err != nil {
 		return "\nIts files could not be listed (" + Explain("bb_read", err).Outcome + "); bb_read of its input and of the results names them."
 	}
 	var out lines

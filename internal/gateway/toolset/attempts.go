@@ -2,7 +2,6 @@ package toolset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -158,8 +157,6 @@ func reportProgress(ctx context.Context, a *Agent, h lease.Handle, in finishInpu
 	}
 	res, err := accepted(a.Client.BoardOf(a.Board, h.Incarnation).Report(ctx, &boardpb.AttemptReport{Key: h.Key, Generation: h.Generation, Progress: &in.Content}))
 	switch {
-	case errors.Is(err, client.ErrNotActive):
-		return ok("extended %s, but this cluster is too old to show progress. The lease %s.", h.Key, a.lasts(ctx, h, renewed))
 	case err != nil:
 		return nil, err
 	case len(res.Results) > 0: // the board lists only the reports that it has refused

@@ -3,7 +3,6 @@ package toolset
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,14 +53,6 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 		}
 	}
 	grants, res, err := a.take(ctx, req)
-	// Two refusals make us claim again without the limit on attempts, which only bb_finish then enforces:
-	//   - ErrNotActive: the cluster is below feature level 3, and so takes no such limit.
-	//   - ErrRequestIDReused: the cluster was below that level at an earlier try of this call, which therefore claimed
-	//     without the limit. The board remembers that claim under the idempotency key, and refuses one that differs.
-	if req.MaxAttempts > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
-		req.MaxAttempts = 0
-		grants, res, err = a.Loops.Claim(ctx, a.Caller, req)
-	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}

@@ -109,7 +109,7 @@ func (a *Agent) guardEdit(ctx context.Context, e HookEvent) jsonform.Object {
 	defer cancel()
 	lock, err := a.lockOfOthers(ctx, a.namesOf(e))
 	switch {
-	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrNotFound): // such a cluster or board has no locks
+	case errors.Is(err, client.ErrNotFound): // a board that does not exist has no locks
 	case err != nil:
 		return e.Unchecked(HookTrouble(err))
 	case lock != nil:

@@ -19,8 +19,7 @@ import (
 // after bb_finish.
 //
 // There are two ways to name the item. client.InJob says which item a call comes from, and client.UnderItem makes the writes
-// inherit its depth. An item is "deep" if its depth is above 0. Only a deep item is named with client.UnderItem, because a
-// cluster below feature level 4 would refuse that.
+// inherit its depth. An item is "deep" if its depth is above 0. Only a deep item is named with client.UnderItem.
 
 // depthSample is how many of a loop's items we look at to find the least depth. The board uses the same limit.
 const depthSample = 16

@@ -54,10 +54,6 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, describeFailure(h.Key, row), nil
 	}
 	res, err = a.Loops.Fail(ctx, a.Caller, h, op)
-	if op.Park && in.Action == "fail" && errors.Is(err, client.ErrNotActive) { // at feature level 1 only a namespace's limit parks
-		op.Park = false
-		res, err = a.Loops.Fail(ctx, a.Caller, h, op)
-	}
 	if err != nil {
 		return nil, "", err
 	}

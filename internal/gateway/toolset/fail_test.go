@@ -6,11 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/gateway/toolset"
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 )
 
 const failure = `bb_finish {"lease":%q,"action":"fail","content":"no"}`
@@ -46,24 +42,6 @@ func TestTheNamespacesAttemptLimitDecides(t *testing.T) {
 			ann.post("job/a", `"x"`)
 			ann.failUntilParked(`"next":"job/a*"`, delays...)
 		}
-	})
-}
-
-// atLevels runs a test on a cluster at the previous feature level, and on one at level 3.
-func atLevels(t *testing.T, test func(t *testing.T, ann *model)) {
-	for _, level := range []uint32{2, 3} {
-		opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }}
-		gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
-			test(t, &model{t, toolset.NewCatalog(), c.Dial, toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}})
-		})
-	}
-}
-
-func TestAnOlderClusterAlsoParksAnItemThatKeepsFailing(t *testing.T) {
-	t.Parallel()
-	atLevels(t, func(t *testing.T, ann *model) {
-		ann.post("claims/a", `"x"`)
-		ann.failUntilParked(`"next":"claims/*"`, "1s", "2s")
 	})
 }
 

@@ -151,10 +151,7 @@ func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64, 
 	text = "released " + h.Key
 	if retryAfterMs > 0 {
 		res, err = a.Loops.ReleaseWith(ctx, a.Caller, h, &boardpb.Release{RetryAfterMs: retryAfterMs, Reason: reason})
-		if !errors.Is(err, client.ErrNotActive) {
-			return res, text + "; nobody can claim it for " + span(retryAfterMs), err
-		}
-		text += " without a delay, which this cluster supports only with the action fail"
+		return res, text + "; nobody can claim it for " + span(retryAfterMs), err
 	}
 	// A release normally refunds the attempt, but not for an agent that a worker started. The worker starts the next agent
 	// at once, and would otherwise do so for ever.

@@ -48,7 +48,7 @@ func describeLandings(why *wirepb.WhyAnswer) (out lines) {
 
 // heldUpRemark returns a remark on items whose changes cannot land now, to go after the counts.
 // Such items only look delayed, so a lead agent would wait for them for ever. The remark is "" if
-// the search fails, as it does on an older node.
+// the search fails.
 func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 	found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, client.ReadOptions{})
 	if len(found.GetRows()) == 0 {
@@ -60,7 +60,7 @@ func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
 
 // hasOffered tells whether a held item has offered its changes, and only waits for its agent to
-// stop. It asks the board only if the row has a landing, which shows that the node is new enough for the query.
+// stop. It asks the board only if the row has a landing.
 func (a *Agent) hasOffered(ctx context.Context, row *wirepb.LeaseRow) (bool, error) {
 	if row.Landing == nil {
 		return false, nil

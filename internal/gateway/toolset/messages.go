@@ -2,7 +2,6 @@ package toolset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -192,10 +191,7 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 		return in.showPart(page.Rows[0])
 	}
 	out := lines{modeltext.Fence(text), "To answer, call bb_send with reply_to."}
-	switch err := a.markRead(ctx, page, page.Rows[whole-1].Message.Sequence); {
-	case errors.Is(err, client.ErrNotActive):
-		return nil, err
-	case err != nil:
+	if a.markRead(ctx, page, page.Rows[whole-1].Message.Sequence) != nil {
 		out.add(notMarked)
 	}
 	if more := uint64(len(page.Rows)-whole) + uint64(page.More); more > 0 {

@@ -115,8 +115,6 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout fun
 		}
 		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); { // 0 leaves the position in the inbox as it is
 		case a.Listener != nil: // the Listener has moved its own position, whatever the board answered
-		case errors.Is(err, client.ErrNotActive):
-			return nil
 		case keepsNoPosition(err): // leave out the news that is told only once, or every answer would repeat it
 			return &wirepb.NewsAnswer{Unread: answer.Unread, Senders: answer.Senders, Lost: answer.Lost}
 		}

@@ -145,9 +145,6 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 		keys[i] = item.Key
 	}
 	found, err := itemsByKey(ctx, a.board(), keys)
-	if errors.Is(err, client.ErrNotActive) { // an older node cannot list the existing items, so the answer only counts them
-		return nil, nil
-	}
 	for i, item := range items {
 		old := found[item.Key]
 		if old == nil {

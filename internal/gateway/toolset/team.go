@@ -22,14 +22,14 @@ const teamBytes = 3 << 10
 const namedPerAgent = 5
 
 // describeTeam shows who else is on the board, which workers are failing, which items wait for a retry, and which paths are
-// locked. It is empty if there are none of these, for a token that reaches only some keys, and at an older node.
+// locked. It is empty if there are none of these, and for a token that reaches only some keys.
 func (a *Agent) describeTeam(ctx context.Context, principal func() (string, error)) (out lines, err error) {
 	var me string
 	var who *wirepb.WhoAnswer
 	var locks *wirepb.LocksAnswer
-	// ifOffered drops an error which only says that this node, board or token does not offer the read.
+	// ifOffered drops an error which only says that this board or token does not offer the read.
 	ifOffered := func(err error) error {
-		if errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrWrongMode) {
+		if errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrWrongMode) {
 			return nil
 		}
 		return err

@@ -12,11 +12,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/gateway/gatewaytest"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/transport"
-	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -254,21 +250,6 @@ func TestTheLineOfNewsStaysShort(t *testing.T) {
 		if line := ann.call("ok", `\n(News: You no longer hold [^\n]* and 9\d\d more[^\n]*1000 locks[^\n]*)$`, `bb_list`); len(line) > 1024 {
 			t.Errorf("the line has %d bytes", len(line))
 		}
-	})
-}
-
-func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
-	t.Parallel()
-	opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}
-	gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
-		ann := &model{t, toolset.NewCatalog(), c.Dial, toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}}
-		ann.as("lead").post("plan", `"x"`)
-		ann.call("ok", `^posted 2 items\n[^\n]*$`, "%s", chain(2, ""))
-		ann.call("ok", `^1 ready`, `bb_claims`)
-		for _, call := range []string{`bb_lock {"paths":["a"]}`, `bb_send {"to":["lead"],"text":"x"}`, `bb_steer {"action":"cancel","keys":["claims/*"]}`} {
-			ann.call("not_active", `Tell your user[^\n]*$`, "%s", call)
-		}
-		ann.call("timeout", `^timeout: nothing to claim[^\n]*$`, `bb_claim {"next":"claims/x*","wait":5}`)
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/system/concurrent"
@@ -361,11 +360,6 @@ func (s *forwardStream) deliver(told []*ForwardCall, answer *wirepb.ForwardRespo
 	s.mu.Lock()
 	call := s.takeLocked(answer.Id) // one answer each
 	s.mu.Unlock()
-	// Rebuild the hint's structured form if the leader sent only its text. The HTTP gateway would otherwise suggest a command
-	// that names no board.
-	if r := answer.Result; r != nil && r.HintWording == nil {
-		r.HintWording = board.RecoverWording(r)
-	}
 	switch {
 	case call == nil:
 	case call.receiver != nil:

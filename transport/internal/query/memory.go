@@ -22,27 +22,12 @@ func MemoryBudget(view *state.View) *wirepb.MemoryBudget {
 // room says how much a board may still grow under its own size limit and under the cluster's memory and disk budgets.
 func room(b *state.Board) *wirepb.Room {
 	underCap, underBudget := b.Room()
-	if !b.AtLevel(state.Level3) {
-		return &wirepb.Room{BoardBytes: underCap}
-	}
 	disk := b.DiskRoom()
 	if disk == nil {
 		return &wirepb.Room{BoardBytes: underCap, BudgetBytes: &underBudget, ItemBytes: state.ItemBytes}
 	}
-	return &wirepb.Room{BoardBytes: underCap, BudgetBytes: new(roomForOlderClients(underBudget, disk)), ItemBytes: disk.ItemBytes,
+	return &wirepb.Room{BoardBytes: underCap, BudgetBytes: &underBudget, ItemBytes: disk.ItemBytes,
 		MemoryBytes: underBudget, DiskBytes: &disk.Left, LargeValueBytes: values.LargeBytes, ReferenceBytes: disk.ReferenceBytes}
-}
-
-// roomForOlderClients combines the room under the memory budget and under the disk budget into one number. A client up to 0.5.0
-// knows only that number, and compares it with the total size of the items that it wants to post. No number is right for items of
-// all sizes, so this one is computed for items whose input is a prompt of the usual size.
-func roomForOlderClients(memory uint64, disk *state.DiskRoom) uint64 {
-	const prompt, rest = 8 << 10, 400 // the bytes of such an item: its input, and everything else
-	// Such an item has one size as the client counts it, and other sizes in memory and on disk. Each room is scaled accordingly.
-	asCounted := prompt + rest + disk.ItemBytes
-	inMemory := disk.ReferenceBytes + rest + disk.ItemBytes // memory holds only a reference to the input
-	const onDisk = prompt + rest
-	return min(memory*asCounted/inMemory, disk.Left*asCounted/onDisk)
 }
 
 func roomUses(b *state.Board, q *wirepb.StatsQuery) (out []*wirepb.RoomUse) {

@@ -33,12 +33,12 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 			out.Stranded.Key = example.Key
 		}
 	}
-	// Older clients do not know the count of cancelled items, so Parked includes it.
+	// The protocol counts cancelled items as parked too, and the Go client subtracts them.
 	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open = b.OpenRule(pattern) != ""
 	out.Rules = ruleRows(b, actor, pattern)
-	// Owed items are those that triggers have yet to post. Blocked includes them, so that older clients wait for them too.
+	// Owed items are those that triggers have yet to post. Blocked includes them, so that whoever waits for the queue waits for them too.
 	out.Owed = b.OwedItems(pattern)
 	out.Counts.Blocked += out.Owed
 	if q.Feeders != nil {
@@ -97,7 +97,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			row.InputRef = versionRef(l.Key, item.Input.Version)
 		}
 		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
-			// The caller may not read the result. Older clients do not know ResultWithheld, so ResultGone is set too.
+			// The caller may not read the result. ResultGone tells a reader that looks no further that it has none.
 			row.Result, row.Attachments = nil, nil
 			row.ResultWithheld, row.ResultGone = true, true
 		}

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -75,9 +74,6 @@ func archivePlan(b *state.Board, actor *boardpb.Actor, q *wirepb.ArchiveQuery, a
 	command := &boardpb.Command{Actor: actor, Op: &boardpb.Command_ArchiveMessages{}}
 	if refused := board.Permit(command); refused != nil {
 		return board.Explain(refused)
-	}
-	if !b.AtLevel(state.Level2) {
-		return fsm.CheckLevel(command, 1)
 	}
 	rows, step, refused := transcript.PlanArchive(b, transcript.ArchiveQuery{Desk: q.Desk, Through: q.Through, After: q.After})
 	if refused != nil {
