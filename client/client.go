@@ -23,7 +23,7 @@ import (
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,
 // because nodes convert backups to level 1 for a caller that states none.
-const featureLevel = "6"
+const featureLevel = "7"
 
 // Config says where the nodes are and who the client is. A zero field takes its value from DefaultConfig.
 type Config struct {

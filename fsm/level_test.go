@@ -21,12 +21,12 @@ func TestLevel1TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
 		}
 	})
 	if level1 != released {
-		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel6 of its descriptor", level1, released)
+		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel7 of its descriptor", level1, released)
 	}
 }
 
 func TestLaterLevelsTakeOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
-	for level, released := range map[uint32]int{2: 627, 3: 757, 4: 919, 5: 985} {
+	for level, released := range map[uint32]int{2: 627, 3: 757, 4: 919, 5: 985, 6: 1052} {
 		c, taken := new(boardpb.Command), 0
 		setEachField(c.ProtoReflect(), nil, func() {
 			if RequiredLevel(c) <= level {
@@ -34,7 +34,7 @@ func TestLaterLevelsTakeOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
 			}
 		})
 		if taken != released {
-			t.Errorf("level %d takes %d fields, and was released with %d: name each new field in usesLevel6 of its descriptor", level, taken, released)
+			t.Errorf("level %d takes %d fields, and was released with %d: name each new field in usesLevel7 of its descriptor", level, taken, released)
 		}
 	}
 }

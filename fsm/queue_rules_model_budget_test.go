@@ -12,8 +12,10 @@ type walkBudget struct {
 	perMs int64
 	rises map[int64]int // by board time
 
+	completed int // at most the number of jobs from which the budget has learned the price
+
 	perJob  int
-	charges map[*walkAttempt]walkCharge // of the attempts that crashed and have not reported
+	charges map[*walkAttempt]walkCharge // of the attempts that crashed; without an estimate, only until they report
 }
 
 type walkCharge struct {
@@ -41,9 +43,9 @@ func (w *ruleWalk) spent(b *walkBudget) (sum int) {
 }
 
 func (w *ruleWalk) estimated(b *walkBudget) (sum int) {
-	for _, c := range b.charges {
+	for a, c := range b.charges {
 		if b.perMs == 0 || w.now < c.t+b.perMs {
-			sum += c.cents
+			sum += max(0, c.cents-a.total)
 		}
 	}
 	return sum
@@ -51,7 +53,7 @@ func (w *ruleWalk) estimated(b *walkBudget) (sum int) {
 
 func (w *ruleWalk) crash(a *walkAttempt) {
 	for _, r := range w.budgetsOf(a.key) {
-		if !a.reported {
+		if !a.reported || r.budget.perJob > 0 {
 			r.budget.charges[a] = walkCharge{w.now, r.budget.perJob}
 		}
 	}
@@ -64,8 +66,9 @@ func (w *ruleWalk) replaceCharges(a *walkAttempt) {
 	for _, r := range w.budgetsOf(a.key) {
 		if r.budget.charges[a].cents > 0 {
 			w.seen["replaced estimate"]++
+		} else {
+			delete(r.budget.charges, a)
 		}
-		delete(r.budget.charges, a)
 	}
 }
 
@@ -152,10 +155,11 @@ func (w *ruleWalk) checkSums(c *boardpb.Command) {
 }
 
 // mayGet tells whether a worker may get an item, or for nil nothing. The board may or may not hold a budget back whose
-// running jobs could spend its rest, so this tries each choice of those. An estimate leaves it no choice.
+// running jobs could spend its rest, or which is learning their price, so this tries each choice of those.
+// An estimate leaves it no choice.
 func (w *ruleWalk) mayGet(worker *walkWorker, item *walkItem) (may, overtakes bool) {
 	tight := slices.DeleteFunc(w.budgetsOf(""), func(r *walkRule) bool {
-		return r.budget.perJob > 0 || w.spent(r.budget)+w.running(r, "")*dearestJob < r.budget.limit
+		return r.budget.perJob > 0 || w.running(r, "") <= r.budget.completed && w.spent(r.budget)+w.running(r, "")*dearestJob < r.budget.limit
 	})
 	for choice := range 1 << len(tight) {
 		w.reserved = nil

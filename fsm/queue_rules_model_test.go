@@ -171,6 +171,11 @@ func (w *ruleWalk) end(item *walkItem) {
 		w.command("%s %s gen=%d", anyOf(w, "release", "fail"), done.Key, done.Generation))
 	c.WithReport = w.report(item.attempt, item.holder)
 	w.send(item.holder, c)
+	for _, r := range w.budgetsOf(item.key) {
+		if c == complete {
+			r.budget.completed++
+		}
+	}
 }
 
 func (w *ruleWalk) worker(loop string) *walkWorker {

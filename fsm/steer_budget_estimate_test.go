@@ -45,6 +45,14 @@ func (r *queueRig) claimWave(n int) (grants []*boardpb.Result) {
 	return grants
 }
 
+// claimAtOnce claims n items, even if the budget knows no price yet.
+func (r *queueRig) claimAtOnce(n int) []*boardpb.Result {
+	perJob := r.firstBudget().PerJob
+	r.must(setPerJob, 0.001)
+	defer r.must(setPerJob, perJob)
+	return r.claimWave(n)
+}
+
 func (r *queueRig) sharesLog(grant, first *boardpb.Result) {
 	r.must(`op report {attempts {key: %q generation: %d shares_key: %q shares_generation: %d}}`, grant.Key, grant.Generation, first.Key, first.Generation)
 }
@@ -65,7 +73,7 @@ func TestAJobThatPassesItsEstimateDoesNotUseUpTheReserveOfOthers(t *testing.T) {
 	}
 }
 
-func TestOnlyACrashOrATimeLimitWithoutAReportIsCharged(t *testing.T) {
+func TestOnlyACrashOrATimeLimitIsCharged(t *testing.T) {
 	const (
 		claim  = "claim claims/job-0 10s"
 		job    = `key: "claims/job-0" generation: 1`
@@ -85,7 +93,6 @@ func TestOnlyACrashOrATimeLimitWithoutAReportIsCharged(t *testing.T) {
 		"closed loop":         {[]string{claim, "op loop_close {}"}, 1},
 		"under review":        {[]string{claim, begin}, 1},
 		"another count":       {[]string{claim, fmt.Sprintf(report, "tokens", 5)}, 1},
-		"report of 0":         {[]string{claim, fmt.Sprintf(report, "usd", 0), fmt.Sprintf(report, "tokens", 5)}, 0},
 		"failure":             {[]string{claim, `op fail {` + job + `}`}, 0},
 		"failed check":        {[]string{claim, `op fail {` + job + ` kind: FAILURE_KIND_CHECK}`}, 0},
 		"release":             {[]string{claim, `op release {` + job + `}`}, 0},
@@ -110,7 +117,16 @@ func TestOnlyACrashOrATimeLimitWithoutAReportIsCharged(t *testing.T) {
 	}
 }
 
-func TestALateReportReplacesTheEstimateOnce(t *testing.T) {
+func TestACrashIsChargedAtLeastTheEstimate(t *testing.T) {
+	for usd, estimated := range map[float64]float64{0: 1, 0.01: 0.99, 1: 0, 3: 0} {
+		r := newEstimatedQueue(t, 50, 1)
+		r.reportsUSD("w1", r.must("claim_next claims/*"), usd)
+		r.must(crashFirst)
+		r.wantSpending(usd, estimated, 0)
+	}
+}
+
+func TestALateReportLowersTheEstimateOnce(t *testing.T) {
 	var manyAttempts []string
 	for n := 2; n < state.MaxPrevious+4; n++ {
 		manyAttempts = append(manyAttempts, "claim claims/job-0", fmt.Sprintf("fail claims/job-0 gen=%d", n))
@@ -126,7 +142,7 @@ func TestALateReportReplacesTheEstimateOnce(t *testing.T) {
 			t.Run(fmt.Sprint(name, " ", perJob), func(t *testing.T) {
 				r := newBudgetedQueue(t, 50, 2)
 				r.must(setPerJob, perJob)
-				grants := r.claimWave(2)
+				grants := r.claimAtOnce(2)
 				r.must(crashFirst)
 				r.crashesJob(grants[1])
 				for _, command := range commands {
@@ -135,9 +151,9 @@ func TestALateReportReplacesTheEstimateOnce(t *testing.T) {
 				r.twin = r.restored()
 				r.reportsUSD("w2", grants[0], 0.1)
 				r.wantSpending(0, float64(2*perJob), 2*(1-perJob))
-				for _, usd := range []float64{0, 0.3, 0.3} {
+				for _, usd := range []float64{0, 0.25, 0.25, 4} {
 					r.reportsUSD("w1", grants[0], usd)
-					r.wantSpending(usd, float64(perJob), 1-perJob)
+					r.wantSpending(usd, float64(perJob)*(2-min(usd, 1)), 1-perJob)
 				}
 			})
 		}
@@ -160,6 +176,7 @@ func TestALateReportTakesNothingFromABudgetThatNoLongerHasItsEstimate(t *testing
 	r.reportsUSD("w1", grants[0], 0.25) // its estimate has left the window
 	r.wantSpending(0.25, 2, 0)
 	r.reportsUSD("w1", grants[1], 0.25)
+	r.wantSpending(0.5, 1.75, 0)
 	r.passMinutes(1)
 	r.wantSpending(0.5, 1, 0)
 
@@ -171,7 +188,7 @@ func TestALateReportTakesNothingFromABudgetThatNoLongerHasItsEstimate(t *testing
 	r.wantSpending(0.25, 1, 0)
 }
 
-func TestOneReportReplacesTheEstimatesOfAWholeBatch(t *testing.T) {
+func TestOneReportPaysForTheEstimatesOfAWholeBatch(t *testing.T) {
 	for _, order := range []string{"share report crash", "share crash report", "crash report share", "crash share report", "report crash share", "crash both"} {
 		t.Run(order, func(t *testing.T) {
 			r := newEstimatedQueue(t, 50, 4)
@@ -192,7 +209,9 @@ func TestOneReportReplacesTheEstimatesOfAWholeBatch(t *testing.T) {
 					}
 				}
 			}
-			r.wantSpending(2.5, 1, 0)
+			r.wantSpending(2.5, 1.5, 0)
+			r.reportsUSD("w1", grants[0], 7)
+			r.wantSpending(7, 1, 0)
 		})
 	}
 }
@@ -206,7 +225,7 @@ func TestTheReserveFollowsAChangeOfPriceWithinTenJobs(t *testing.T) {
 		for _, price := range []float64{0.1, 1, 0.25} {
 			for range 10 {
 				r.now += 1000
-				grants := r.claimWave(c.batch)
+				grants := r.claimAtOnce(c.batch)
 				if !c.late {
 					r.reportsUSD("w1", grants[0], price*float64(c.batch))
 				}
@@ -249,7 +268,7 @@ func TestAForkOfAnEarlierRevReplacesItsOwnEstimates(t *testing.T) {
 		r := newBudgetedQueue(t, 50, 9)
 		r.must(setPerJob, perJob)
 		rev := r.board().Rev()
-		r.crashesJob(r.claimWave(9)[8])
+		r.crashesJob(r.claimAtOnce(9)[8])
 		r.must("board.fork default copy at=%d", rev)
 		loop := ""
 		inFork := func(command string) *boardpb.Result {
@@ -262,15 +281,15 @@ func TestAForkOfAnEarlierRevReplacesItsOwnEstimates(t *testing.T) {
 		inFork(`op fail {` + job + ` kind: FAILURE_KIND_CRASH}`)
 		inFork(`op report {attempts {` + job + ` counts {name: "usd" value: 0.5}}}`)
 		s := r.fsm.View().Board("copy").RuleStates()[0].Budgets[0]
-		if s.Reported() != 0.5 || s.Estimated() != float64(perJob) || s.Unreported != 1-perJob {
-			t.Errorf("only the crash before the fork should be left in %v", s)
+		if s.Reported() != 0.5 || s.Estimated() != 1.5*float64(perJob) || s.Unreported != 1-perJob {
+			t.Errorf("only the crash before the fork should be charged in full in %v", s)
 		}
 	}
 }
 
 func TestTheFailedItemsOfABatchShareItsCost(t *testing.T) {
 	r := newBudgetedQueue(t, 50, 4)
-	grants := r.claimWave(4)
+	grants := r.claimAtOnce(4)
 	r.reportsUSD("w1", grants[0], 3)
 	r.ends("complete", grants[0])
 	for _, grant := range grants[1:] {

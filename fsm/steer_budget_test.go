@@ -68,7 +68,7 @@ func TestThirtyTwoSlotsPassABudgetByAtMostOnePercent(t *testing.T) {
 			start(r.completesForUSD(grant, 0.05+c.spread*(dice.Float64()-0.5)))
 		}
 		sum := r.firstBudget().Sum()
-		if t.Logf("%s: %d jobs spent %v, and %d ended beside idle slots", c.name, jobs, sum, withIdleSlots); sum < 50 || sum > c.most || withIdleSlots > 40 {
+		if t.Logf("%s: %d jobs spent %v, and %d ended beside idle slots", c.name, jobs, sum, withIdleSlots); sum < 50 || sum > c.most || withIdleSlots > 31+40 { // the first 31 widen the budget
 			t.Fail()
 		}
 	}
@@ -129,8 +129,8 @@ func TestRetentionLosesNoCountAndKeepsBoundedRecords(t *testing.T) {
 
 func TestABatchHasOneBudgetAndMayReportOnce(t *testing.T) {
 	r := newRoomyQueue(t)
-	r.must(`op queue_set {pattern: "claims/a*" budgets {name: "usd" limit: 5}}`)
-	r.must(`op queue_set {pattern: "claims/b*" budgets {name: "usd" limit: 5}}`)
+	r.must(`op queue_set {pattern: "claims/a*" budgets {name: "usd" limit: 5} per_job {name: "usd" value: 1}}`)
+	r.must(`op queue_set {pattern: "claims/b*" budgets {name: "usd" limit: 5} per_job {name: "usd" value: 1}}`)
 	r.must(`op queue_set {pattern: "claims/a2" max_running: 9}`)
 	r.must("enqueue claims/a1 1 ; claims/b1 1 ; claims/c1 1 ; claims/a2 1 ; claims/b2 1 ; claims/c2 1")
 	const claim, join = `steps {claim_next {pattern: "claims/*"}}`, `steps {claim_next {pattern: "claims/*"} joins: true}`

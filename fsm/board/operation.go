@@ -24,7 +24,8 @@ type operation[O any] struct {
 	usesLevel3 func(O) bool                              // the same for feature level 3
 	usesLevel4 func(O) bool                              // for feature level 4
 	usesLevel5 func(O) bool                              // for feature level 5
-	usesLevel6 func(O) bool                              // and for feature level 6
+	usesLevel6 func(O) bool                              // for feature level 6
+	usesLevel7 func(O) bool                              // and for feature level 7
 	check      func(O) *boardpb.Result                   // refuses what is malformed whatever the state is
 	checkWith  func(*boardpb.Command, O) *boardpb.Result // does the same after check, but also sees the command around O
 
@@ -80,7 +81,7 @@ func newOp[O proto.Message](op operation[O]) *descriptor {
 	d := &descriptor{message: reflect.TypeFor[O](), cluster: op.manage != nil, namesBoard: op.board != nil, operation: operation[any]{
 		level: max(op.level, 1), role: op.role, surface: op.surface, flags: op.flags, recall: op.recall,
 		usesLevel2: untyped(op.usesLevel2), usesLevel3: untyped(op.usesLevel3), usesLevel4: untyped(op.usesLevel4),
-		usesLevel5: untyped(op.usesLevel5), usesLevel6: untyped(op.usesLevel6),
+		usesLevel5: untyped(op.usesLevel5), usesLevel6: untyped(op.usesLevel6), usesLevel7: untyped(op.usesLevel7),
 		check: untyped(op.check), checkWith: untyped2(op.checkWith),
 		key: untyped(op.key), keys: untyped(op.keys), storedKey: untyped2(op.storedKey), loops: untyped(op.loops),
 		reach: untyped(op.reach), board: untyped(op.board), audit: untyped2(op.audit), apply: untyped2(op.apply),
@@ -212,6 +213,9 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 		}
 		if op.usesLevel6(o) {
 			level = max(level, state.Level6)
+		}
+		if op.usesLevel7(o) {
+			level = max(level, state.Level7)
 		}
 	})
 	return level

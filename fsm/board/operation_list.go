@@ -17,7 +17,7 @@ var operations = byMessage(
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	triggerAddOp, triggerRemoveOp, scheduleDueOp,
-	reportOp, reviewOp, movePointerOp, storeStepsOp, addCountsOp, waitForOp, repeatChildrenOp,
+	reportOp, reviewOp, movePointerOp, storeStepsOp, addCountsOp, lendBudgetOp, waitForOp, repeatChildrenOp,
 	uploadBeginOp, uploadEndOp, attachmentSweepOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,

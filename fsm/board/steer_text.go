@@ -152,7 +152,7 @@ func holdText(h state.Hold) string {
 	case boardpb.FieldBudget:
 		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget)
 	case boardpb.FieldBudgetReserved:
-		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget) + ", and keeps the rest for the items that run" + budgettext.PerJob(h.Budget)
+		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget) + ", and " + budgettext.Reserved(h.Budget)
 	}
 	return h.Rule.Pattern + " is paused" + quoted(h.Rule.Reason)
 }

@@ -321,16 +321,17 @@ type Retries struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // an attempt has crashed, or was lost with its worker
 	// These are of the failures under WorkerPolicy.retry_for_ms.
-	Failures        uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
-	PausedMs        int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running
-	RetryForMs      int64  `protobuf:"varint,4,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"` // these three are of the worker that failed the item last
-	WorkerHash      uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`
-	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
-	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
-	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure
-	HandedOver      bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                  // that was on a slot which has never succeeded, so another tries it before a long pause
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	Failures             uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
+	PausedMs             int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running
+	RetryForMs           int64  `protobuf:"varint,4,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"` // these three are of the worker that failed the item last
+	WorkerHash           uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`
+	Slot                 uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
+	NeedsSecondSlot      bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"`                 // its attempts and pauses are used up, and a failure on another slot parks it
+	PauseMs              int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                                           // after its last failure
+	HandedOver           bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                                  // that was on a slot which has never succeeded, so another tries it before a long pause
+	FailuresWithoutLimit uint32 `protobuf:"varint,10,opt,name=failures_without_limit,json=failuresWithoutLimit,proto3" json:"failures_without_limit,omitempty"` // failed attempts for which no claim, namespace or retry_for_ms set a limit (feature level 7)
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Retries) Reset() {
@@ -424,6 +425,13 @@ func (x *Retries) GetHandedOver() bool {
 		return x.HandedOver
 	}
 	return false
+}
+
+func (x *Retries) GetFailuresWithoutLimit() uint32 {
+	if x != nil {
+		return x.FailuresWithoutLimit
+	}
+	return 0
 }
 
 // Output is a piece of what an attempt printed. A piece without data only says how far its stream has got.
@@ -811,6 +819,7 @@ type AttemptLog struct {
 	PausedWorker     bool                   `protobuf:"varint,26,opt,name=paused_worker,json=pausedWorker,proto3" json:"paused_worker,omitempty"`           // it ended with Release.pause_worker_ms
 	KeepsPlace       bool                   `protobuf:"varint,27,opt,name=keeps_place,json=keepsPlace,proto3" json:"keeps_place,omitempty"`                 // with Previous.blames_item: the item does not go to the end of the line
 	Lost             *LostAttempt           `protobuf:"bytes,28,opt,name=lost,proto3" json:"lost,omitempty"`                                                // feature level 6
+	Covers           string                 `protobuf:"bytes,29,opt,name=covers,proto3" json:"covers,omitempty"`                                            // a key or pattern that covers every item whose output may be in it; "": not known (feature level 7)
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1013,6 +1022,13 @@ func (x *AttemptLog) GetLost() *LostAttempt {
 	return nil
 }
 
+func (x *AttemptLog) GetCovers() string {
+	if x != nil {
+		return x.Covers
+	}
+	return ""
+}
+
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
 // It has a record beside the log. A board keeps the newest 10,000 that completed, and as many others.
 type UnlistedAttempt struct {
@@ -1092,8 +1108,8 @@ func (x *UnlistedAttempt) GetPostedPos() uint64 {
 	return 0
 }
 
-// LostAttempt is what the budgets made of an attempt that ended by a crash or at its time limit without a report, so
-// that a late report can undo it. It has a record beside the log. A board keeps the newest 10,000.
+// LostAttempt is what the budgets made of an attempt that ended by a crash or at its time limit, so
+// that a late report can lower it. It has a record beside the log. A board keeps the newest 10,000.
 type LostAttempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"` // of its end
@@ -1146,20 +1162,69 @@ func (x *LostAttempt) GetCharges() []*BudgetCharge {
 	return nil
 }
 
+// LendBudget says that the caller's running job waits for other items. Until its attempt ends, a budget without an estimate
+// lets another job start in its place, since the job might otherwise wait for ever (feature level 7).
+type LendBudget struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LendBudget) Reset() {
+	*x = LendBudget{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LendBudget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LendBudget) ProtoMessage() {}
+
+func (x *LendBudget) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LendBudget.ProtoReflect.Descriptor instead.
+func (*LendBudget) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *LendBudget) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 // BudgetCharge is the part of one budget in a LostAttempt.
 type BudgetCharge struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // these three name the budget
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	PerMs         int64                  `protobuf:"varint,3,opt,name=per_ms,json=perMs,proto3" json:"per_ms,omitempty"`
-	Amount        float64                `protobuf:"fixed64,4,opt,name=amount,proto3" json:"amount,omitempty"` // 0: the budget had no estimate, and counted the attempt as unreported
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Pattern string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // these three name the budget
+	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	PerMs   int64                  `protobuf:"varint,3,opt,name=per_ms,json=perMs,proto3" json:"per_ms,omitempty"`
+	Amount  float64                `protobuf:"fixed64,4,opt,name=amount,proto3" json:"amount,omitempty"` // 0: the budget had no estimate, and counted the attempt as unreported
+	// Feature level 7. With at_least, amount is what the attempt's total and paid_by_batch lack of it, and may be 0.
+	AtLeast       float64 `protobuf:"fixed64,5,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`               // the estimate, plus what this attempt's total has paid for the others of its batch
+	PaidByBatch   float64 `protobuf:"fixed64,6,opt,name=paid_by_batch,json=paidByBatch,proto3" json:"paid_by_batch,omitempty"` // out of the total of its batch's first item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BudgetCharge) Reset() {
 	*x = BudgetCharge{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1171,7 +1236,7 @@ func (x *BudgetCharge) String() string {
 func (*BudgetCharge) ProtoMessage() {}
 
 func (x *BudgetCharge) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1184,7 +1249,7 @@ func (x *BudgetCharge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BudgetCharge.ProtoReflect.Descriptor instead.
 func (*BudgetCharge) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BudgetCharge) GetPattern() string {
@@ -1215,6 +1280,20 @@ func (x *BudgetCharge) GetAmount() float64 {
 	return 0
 }
 
+func (x *BudgetCharge) GetAtLeast() float64 {
+	if x != nil {
+		return x.AtLeast
+	}
+	return 0
+}
+
+func (x *BudgetCharge) GetPaidByBatch() float64 {
+	if x != nil {
+		return x.PaidByBatch
+	}
+	return 0
+}
+
 // ItemCounts are the counts of all attempts at an item. They stay as long as the item does.
 type ItemCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1227,7 +1306,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1239,7 +1318,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1252,7 +1331,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -1288,7 +1367,7 @@ type AttemptCounts struct {
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1379,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1392,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -1377,7 +1456,7 @@ type FailureStreak struct {
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1468,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1481,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -1556,7 +1635,7 @@ type GroupStrikes struct {
 
 func (x *GroupStrikes) Reset() {
 	*x = GroupStrikes{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1647,7 @@ func (x *GroupStrikes) String() string {
 func (*GroupStrikes) ProtoMessage() {}
 
 func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1660,7 @@ func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStrikes.ProtoReflect.Descriptor instead.
 func (*GroupStrikes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GroupStrikes) GetPrefix() string {
@@ -1617,7 +1696,7 @@ type WorkerHistory struct {
 
 func (x *WorkerHistory) Reset() {
 	*x = WorkerHistory{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1708,7 @@ func (x *WorkerHistory) String() string {
 func (*WorkerHistory) ProtoMessage() {}
 
 func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1721,7 @@ func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
 func (*WorkerHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
@@ -1738,7 +1817,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\fretry_for_ms\x18\x05 \x01(\x03R\n" +
 	"retryForMs\x12#\n" +
 	"\rfinishes_work\x18\x06 \x01(\bR\ffinishesWorkB\x0e\n" +
-	"\f_ride_out_ms\"\x9b\x02\n" +
+	"\f_ride_out_ms\"\xd1\x02\n" +
 	"\aRetries\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12\x1a\n" +
 	"\bfailures\x18\x02 \x01(\rR\bfailures\x12\x1b\n" +
@@ -1751,7 +1830,9 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x11needs_second_slot\x18\a \x01(\bR\x0fneedsSecondSlot\x12\x19\n" +
 	"\bpause_ms\x18\b \x01(\x03R\apauseMs\x12\x1f\n" +
 	"\vhanded_over\x18\t \x01(\bR\n" +
-	"handedOver\"L\n" +
+	"handedOver\x124\n" +
+	"\x16failures_without_limit\x18\n" +
+	" \x01(\rR\x14failuresWithoutLimit\"L\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
@@ -1784,7 +1865,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xf3\x06\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\x8b\a\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -1816,7 +1897,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\rpaused_worker\x18\x1a \x01(\bR\fpausedWorker\x12\x1f\n" +
 	"\vkeeps_place\x18\x1b \x01(\bR\n" +
 	"keepsPlace\x123\n" +
-	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\"\xc8\x01\n" +
+	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\x12\x16\n" +
+	"\x06covers\x18\x1d \x01(\tR\x06covers\"\xc8\x01\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +
@@ -1826,12 +1908,17 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"posted_pos\x18\x05 \x01(\x04R\tpostedPos\"[\n" +
 	"\vLostAttempt\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12:\n" +
-	"\acharges\x18\x02 \x03(\v2 .raftboard.board.v1.BudgetChargeR\acharges\"k\n" +
+	"\acharges\x18\x02 \x03(\v2 .raftboard.board.v1.BudgetChargeR\acharges\"\x1e\n" +
+	"\n" +
+	"LendBudget\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\xaa\x01\n" +
 	"\fBudgetCharge\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x15\n" +
 	"\x06per_ms\x18\x03 \x01(\x03R\x05perMs\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\x01R\x06amount\"s\n" +
+	"\x06amount\x18\x04 \x01(\x01R\x06amount\x12\x19\n" +
+	"\bat_least\x18\x05 \x01(\x01R\aatLeast\x12\"\n" +
+	"\rpaid_by_batch\x18\x06 \x01(\x01R\vpaidByBatch\"s\n" +
 	"\n" +
 	"ItemCounts\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -1912,7 +1999,7 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
 	(DiskLimit)(0),          // 1: raftboard.board.v1.DiskLimit
@@ -1927,12 +2014,13 @@ var file_fsm_pb_attempts_proto_goTypes = []any{
 	(*AttemptLog)(nil),      // 10: raftboard.board.v1.AttemptLog
 	(*UnlistedAttempt)(nil), // 11: raftboard.board.v1.UnlistedAttempt
 	(*LostAttempt)(nil),     // 12: raftboard.board.v1.LostAttempt
-	(*BudgetCharge)(nil),    // 13: raftboard.board.v1.BudgetCharge
-	(*ItemCounts)(nil),      // 14: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 15: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 16: raftboard.board.v1.FailureStreak
-	(*GroupStrikes)(nil),    // 17: raftboard.board.v1.GroupStrikes
-	(*WorkerHistory)(nil),   // 18: raftboard.board.v1.WorkerHistory
+	(*LendBudget)(nil),      // 13: raftboard.board.v1.LendBudget
+	(*BudgetCharge)(nil),    // 14: raftboard.board.v1.BudgetCharge
+	(*ItemCounts)(nil),      // 15: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 16: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 17: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 18: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 19: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	3,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
@@ -1946,11 +2034,11 @@ var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	12, // 8: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
 	6,  // 9: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
 	6,  // 10: raftboard.board.v1.UnlistedAttempt.added:type_name -> raftboard.board.v1.Count
-	13, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
-	15, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	14, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
+	16, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
 	6,  // 13: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
-	18, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	17, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	19, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	18, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
 	16, // [16:16] is the sub-list for method output_type
 	16, // [16:16] is the sub-list for method input_type
 	16, // [16:16] is the sub-list for extension type_name
@@ -1972,7 +2060,7 @@ func file_fsm_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

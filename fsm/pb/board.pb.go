@@ -1871,6 +1871,7 @@ type Command struct {
 	//	*Command_ScheduleDue
 	//	*Command_WaitFor
 	//	*Command_RepeatChildren
+	//	*Command_LendBudget
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2805,6 +2806,15 @@ func (x *Command) GetRepeatChildren() *RepeatChildren {
 	return nil
 }
 
+func (x *Command) GetLendBudget() *LendBudget {
+	if x != nil {
+		if x, ok := x.Op.(*Command_LendBudget); ok {
+			return x.LendBudget
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3183,6 +3193,11 @@ type Command_RepeatChildren struct {
 	RepeatChildren *RepeatChildren `protobuf:"bytes,213,opt,name=repeat_children,json=repeatChildren,proto3,oneof"`
 }
 
+type Command_LendBudget struct {
+	// budgets
+	LendBudget *LendBudget `protobuf:"bytes,220,opt,name=lend_budget,json=lendBudget,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3360,6 +3375,8 @@ func (*Command_ScheduleDue) isCommand_Op() {}
 func (*Command_WaitFor) isCommand_Op() {}
 
 func (*Command_RepeatChildren) isCommand_Op() {}
+
+func (*Command_LendBudget) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -8029,7 +8046,7 @@ func (x *QueueRule) GetBudgets() []*Spending {
 //
 // The sum begins at 0 when the budget is first set, and a new limit keeps it. While it is at or above the limit, nothing
 // is granted (the field budget). Below it, a grant waits only while other leases run under the rule and are expected
-// to spend the rest (the field budget_reserved).
+// to spend the rest, or while a budget without an estimate is still learning the price (the field budget_reserved).
 type QueueBudget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                 // of the count
@@ -8104,12 +8121,13 @@ type Spending struct {
 	Ended       uint32  `protobuf:"varint,8,opt,name=ended,proto3" json:"ended,omitempty"`                                 // how many those are, without the ones that neither completed nor cost anything
 	LastEnding  string  `protobuf:"bytes,9,opt,name=last_ending,json=lastEnding,proto3" json:"last_ending,omitempty"`      // the loop and board time of the last of them, which the items of a batch share
 	// Feature level 6. An attempt is lost if it ends by a crash or at its time limit.
-	PerJob         float64 `protobuf:"fixed64,10,opt,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`                        // reserved for each running attempt, and charged for one that is lost without this count; 0: none
-	UnreportedLost uint64  `protobuf:"varint,11,opt,name=unreported_lost,json=unreportedLost,proto3" json:"unreported_lost,omitempty"` // attempts that were lost without this count while there was no per_job
-	FirstLostRev   uint64  `protobuf:"varint,12,opt,name=first_lost_rev,json=firstLostRev,proto3" json:"first_lost_rev,omitempty"`     // of the first of those, so that a late report can tell this budget from a removed one
-	RecentCost     float64 `protobuf:"fixed64,13,opt,name=recent_cost,json=recentCost,proto3" json:"recent_cost,omitempty"`            // these two are like ended_cost and ended, but each job that reports makes the earlier ones fade
-	RecentItems    float64 `protobuf:"fixed64,14,opt,name=recent_items,json=recentItems,proto3" json:"recent_items,omitempty"`
-	UnpricedItems  uint64  `protobuf:"varint,15,opt,name=unpriced_items,json=unpricedItems,proto3" json:"unpriced_items,omitempty"` // completed without this count since that job; they join recent_items with the next one
+	PerJob         float64  `protobuf:"fixed64,10,opt,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`                        // reserved for each running attempt, and charged for one that is lost without this count; 0: none
+	UnreportedLost uint64   `protobuf:"varint,11,opt,name=unreported_lost,json=unreportedLost,proto3" json:"unreported_lost,omitempty"` // attempts that were lost without this count while there was no per_job
+	FirstLostRev   uint64   `protobuf:"varint,12,opt,name=first_lost_rev,json=firstLostRev,proto3" json:"first_lost_rev,omitempty"`     // of the first of those, so that a late report can tell this budget from a removed one
+	RecentCost     float64  `protobuf:"fixed64,13,opt,name=recent_cost,json=recentCost,proto3" json:"recent_cost,omitempty"`            // these two are like ended_cost and ended, but each job that reports makes the earlier ones fade
+	RecentItems    float64  `protobuf:"fixed64,14,opt,name=recent_items,json=recentItems,proto3" json:"recent_items,omitempty"`
+	UnpricedItems  uint64   `protobuf:"varint,15,opt,name=unpriced_items,json=unpricedItems,proto3" json:"unpriced_items,omitempty"` // completed without this count since that job; they join recent_items with the next one
+	Lenders        []string `protobuf:"bytes,16,rep,name=lenders,proto3" json:"lenders,omitempty"`                                   // the keys of running jobs that wait for other items; see LendBudget (feature level 7)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -8247,6 +8265,13 @@ func (x *Spending) GetUnpricedItems() uint64 {
 		return x.UnpricedItems
 	}
 	return 0
+}
+
+func (x *Spending) GetLenders() []string {
+	if x != nil {
+		return x.Lenders
+	}
+	return nil
 }
 
 // Spent is the sum of rises that were reported close together. All count as reported at the time of the last one.
@@ -13080,9 +13105,10 @@ type Loop struct {
 	EndedTMs      int64                  `protobuf:"varint,15,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`
 	EndedWallMs   int64                  `protobuf:"varint,16,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
 	EndedWhy      string                 `protobuf:"bytes,17,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
-	Holds         uint32                 `protobuf:"varint,18,opt,name=holds,proto3" json:"holds,omitempty"`    // live leases
-	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"`   // at most 1,024; 64 at feature level 1
-	Process       *Process               `protobuf:"bytes,20,opt,name=process,proto3" json:"process,omitempty"` // feature level 4
+	Holds         uint32                 `protobuf:"varint,18,opt,name=holds,proto3" json:"holds,omitempty"`                                  // live leases
+	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"`                                 // at most 1,024; 64 at feature level 1
+	Process       *Process               `protobuf:"bytes,20,opt,name=process,proto3" json:"process,omitempty"`                               // feature level 4
+	HeldTogether  string                 `protobuf:"bytes,21,opt,name=held_together,json=heldTogether,proto3" json:"held_together,omitempty"` // once it has held two items at a time: a pattern that covers those and all that it has had since (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13255,6 +13281,13 @@ func (x *Loop) GetProcess() *Process {
 		return x.Process
 	}
 	return nil
+}
+
+func (x *Loop) GetHeldTogether() string {
+	if x != nil {
+		return x.HeldTogether
+	}
+	return ""
 }
 
 // Wait is a claim that waits for what is in its way (SPEC LS-16), or a loop that waits for news (SM-40).
@@ -14823,6 +14856,7 @@ type FollowUp struct {
 	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
 	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
+	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited, gather: room that is set aside for the records it has yet to store
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14951,6 +14985,13 @@ func (x *FollowUp) GetMade() *Previous {
 func (x *FollowUp) GetPassedOver() uint64 {
 	if x != nil {
 		return x.PassedOver
+	}
+	return 0
+}
+
+func (x *FollowUp) GetOwedBytes() uint64 {
+	if x != nil {
+		return x.OwedBytes
 	}
 	return 0
 }
@@ -17076,6 +17117,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_JobStep
 	//	*SnapshotRecord_JobWait
 	//	*SnapshotRecord_Awaited
+	//	*SnapshotRecord_AskedKeys
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -17585,6 +17627,15 @@ func (x *SnapshotRecord) GetAwaited() *Awaited {
 	return nil
 }
 
+func (x *SnapshotRecord) GetAskedKeys() *AskedKeys {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_AskedKeys); ok {
+			return x.AskedKeys
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -17800,6 +17851,10 @@ type SnapshotRecord_Awaited struct {
 	Awaited *Awaited `protobuf:"bytes,91,opt,name=awaited,proto3,oneof"`
 }
 
+type SnapshotRecord_AskedKeys struct {
+	AskedKeys *AskedKeys `protobuf:"bytes,95,opt,name=asked_keys,json=askedKeys,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -17901,6 +17956,8 @@ func (*SnapshotRecord_JobStep) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_JobWait) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Awaited) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_AskedKeys) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -18183,7 +18240,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xcc1\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\x902\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18316,7 +18373,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCounts\x12E\n" +
 	"\fschedule_due\x18\xd3\x01 \x01(\v2\x1f.raftboard.board.v1.ScheduleDueH\x00R\vscheduleDue\x129\n" +
 	"\bwait_for\x18\xd4\x01 \x01(\v2\x1b.raftboard.board.v1.WaitForH\x00R\awaitFor\x12N\n" +
-	"\x0frepeat_children\x18\xd5\x01 \x01(\v2\".raftboard.board.v1.RepeatChildrenH\x00R\x0erepeatChildrenB\x04\n" +
+	"\x0frepeat_children\x18\xd5\x01 \x01(\v2\".raftboard.board.v1.RepeatChildrenH\x00R\x0erepeatChildren\x12B\n" +
+	"\vlend_budget\x18\xdc\x01 \x01(\v2\x1e.raftboard.board.v1.LendBudgetH\x00R\n" +
+	"lendBudgetB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -18736,7 +18795,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
 	"\x06per_ms\x18\x03 \x01(\x03R\x05perMsB\b\n" +
-	"\x06_limit\"\xa5\x04\n" +
+	"\x06_limit\"\xbf\x04\n" +
 	"\bSpending\x127\n" +
 	"\x06budget\x18\x01 \x01(\v2\x1f.raftboard.board.v1.QueueBudgetR\x06budget\x12\x1f\n" +
 	"\vby_operator\x18\x02 \x01(\bR\n" +
@@ -18759,7 +18818,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vrecent_cost\x18\r \x01(\x01R\n" +
 	"recentCost\x12!\n" +
 	"\frecent_items\x18\x0e \x01(\x01R\vrecentItems\x12%\n" +
-	"\x0eunpriced_items\x18\x0f \x01(\x04R\runpricedItems\"\xc6\x01\n" +
+	"\x0eunpriced_items\x18\x0f \x01(\x04R\runpricedItems\x12\x18\n" +
+	"\alenders\x18\x10 \x03(\tR\alenders\"\xc6\x01\n" +
 	"\x05Spent\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
 	"\x05units\x18\x02 \x01(\x04R\x05units\x12\x14\n" +
@@ -19293,7 +19353,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
 	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
 	"\btold_key\x18\a \x01(\tR\atoldKey\x12\x10\n" +
-	"\x03rev\x18\b \x01(\x04R\x03rev\"\x80\x05\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\"\xa5\x05\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -19318,7 +19378,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tended_why\x18\x11 \x01(\tR\bendedWhy\x12\x14\n" +
 	"\x05holds\x18\x12 \x01(\rR\x05holds\x121\n" +
 	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\x125\n" +
-	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\"\xa5\x04\n" +
+	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\x12#\n" +
+	"\rheld_together\x18\x15 \x01(\tR\fheldTogether\"\xa5\x04\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +
@@ -19495,7 +19556,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xcb\x05\n" +
+	"removedPos\"\xea\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19515,7 +19576,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04pass\x18\f \x01(\rR\x04pass\x120\n" +
 	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\x12\x1f\n" +
 	"\vpassed_over\x18\x0e \x01(\x04R\n" +
-	"passedOver\"\x85\x02\n" +
+	"passedOver\x12\x1d\n" +
+	"\n" +
+	"owed_bytes\x18\x0f \x01(\x04R\towedBytes\"\x85\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19776,7 +19839,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xf1\x17\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xb1\x18\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -19841,7 +19904,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"group_turn\x18X \x01(\v2\x1d.raftboard.board.v1.GroupTurnH\x00R\tgroupTurn\x128\n" +
 	"\bjob_step\x18Y \x01(\v2\x1b.raftboard.board.v1.JobStepH\x00R\ajobStep\x128\n" +
 	"\bjob_wait\x18Z \x01(\v2\x1b.raftboard.board.v1.JobWaitH\x00R\ajobWait\x127\n" +
-	"\aawaited\x18[ \x01(\v2\x1b.raftboard.board.v1.AwaitedH\x00R\aawaited\x12\x12\n" +
+	"\aawaited\x18[ \x01(\v2\x1b.raftboard.board.v1.AwaitedH\x00R\aawaited\x12>\n" +
+	"\n" +
+	"asked_keys\x18_ \x01(\v2\x1d.raftboard.board.v1.AskedKeysH\x00R\taskedKeys\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -20317,34 +20382,36 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*ScheduleDue)(nil),      // 190: raftboard.board.v1.ScheduleDue
 	(*WaitFor)(nil),          // 191: raftboard.board.v1.WaitFor
 	(*RepeatChildren)(nil),   // 192: raftboard.board.v1.RepeatChildren
-	(*Process)(nil),          // 193: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 194: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 195: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 196: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 197: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 198: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 199: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 200: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 201: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 202: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 203: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 204: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 205: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 206: raftboard.board.v1.Watermark
-	(*File)(nil),             // 207: raftboard.board.v1.File
-	(*FileChange)(nil),       // 208: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 209: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 210: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 211: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 212: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 213: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 214: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 215: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 216: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 217: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 218: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 219: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 220: raftboard.board.v1.Awaited
+	(*LendBudget)(nil),       // 193: raftboard.board.v1.LendBudget
+	(*Process)(nil),          // 194: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 195: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 196: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 197: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 198: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 199: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 200: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 201: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 202: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 203: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 204: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 205: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 206: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 207: raftboard.board.v1.Watermark
+	(*File)(nil),             // 208: raftboard.board.v1.File
+	(*FileChange)(nil),       // 209: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 210: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 211: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 212: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 213: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 214: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 215: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 216: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 217: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 218: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 219: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 220: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 221: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 222: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -20443,223 +20510,225 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	190, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
 	191, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
 	192, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	133, // 96: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 97: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 98: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 99: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	193, // 100: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 101: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 102: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 103: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 104: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	194, // 105: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 106: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 107: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	194, // 108: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 109: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 110: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 111: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 112: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 113: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 114: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 115: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 116: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 117: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 118: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 119: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 120: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 121: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 122: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 123: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 124: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 125: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 126: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 127: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 128: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 129: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 130: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	195, // 131: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	58,  // 132: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	194, // 133: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	196, // 134: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 135: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 136: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 137: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 138: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 139: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 140: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 141: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 142: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	194, // 143: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 144: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 145: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 146: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 147: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 148: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 149: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 150: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	197, // 151: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 152: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 153: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	198, // 154: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 155: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 156: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 157: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 158: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 159: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 160: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	199, // 161: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 162: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 163: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	199, // 164: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	200, // 165: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	91,  // 166: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 167: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	194, // 168: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 169: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 170: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 171: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 172: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 173: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 174: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 175: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 176: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 177: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 178: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 179: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 180: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 181: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	201, // 182: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 183: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 184: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	194, // 185: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 186: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 187: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 188: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 189: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 190: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 191: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 192: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 193: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 194: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 195: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	202, // 196: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 197: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 198: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 199: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 200: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 201: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 202: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 203: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	193, // 204: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 205: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 206: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 207: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 208: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 209: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 210: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 211: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 212: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 213: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 214: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 215: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 216: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 217: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 218: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 219: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 220: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 221: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 222: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 223: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 224: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 225: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 226: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 227: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 228: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 229: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 230: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 231: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 232: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 233: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 234: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 235: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 236: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 237: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 238: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 239: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 240: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	194, // 241: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 242: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 243: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	203, // 244: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 245: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 246: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 247: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 248: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 249: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	204, // 250: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 251: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 252: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 253: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 254: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 255: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 256: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 257: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 258: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 259: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 260: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 261: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 262: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 263: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 264: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 265: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 266: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 267: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 268: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 269: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 270: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 271: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 272: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 273: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 274: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 275: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 276: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 277: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 278: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	205, // 279: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	206, // 280: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	207, // 281: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	208, // 282: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	209, // 283: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	210, // 284: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 285: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 286: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 287: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 288: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 289: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 290: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 291: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 292: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	211, // 293: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	212, // 294: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	213, // 295: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	214, // 296: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	215, // 297: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	216, // 298: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	217, // 299: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 300: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 301: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 302: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	218, // 303: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	219, // 304: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	220, // 305: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	21,  // 306: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 307: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	308, // [308:308] is the sub-list for method output_type
-	308, // [308:308] is the sub-list for method input_type
-	308, // [308:308] is the sub-list for extension type_name
-	308, // [308:308] is the sub-list for extension extendee
-	0,   // [0:308] is the sub-list for field type_name
+	193, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	133, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	112, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	194, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	195, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	195, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	103, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	196, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	58,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	195, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	197, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	195, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 145: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 146: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 147: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 148: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 149: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 150: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 151: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	198, // 152: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 153: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 154: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	199, // 155: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 156: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 157: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 158: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 159: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 160: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 161: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	200, // 162: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 163: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 164: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	200, // 165: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	201, // 166: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	91,  // 167: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 168: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	195, // 169: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 170: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 171: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 172: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 173: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 174: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 175: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 176: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 177: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 178: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 179: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 180: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 181: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 182: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	202, // 183: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 184: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 185: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	195, // 186: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 187: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 188: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 189: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 190: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 191: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 192: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 193: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 194: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 195: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 196: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	203, // 197: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 198: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 199: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 200: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 201: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 202: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 203: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 204: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	194, // 205: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 206: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 207: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 208: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 209: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 210: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 211: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 212: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 213: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 214: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 215: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 216: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 217: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 218: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 219: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 220: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 221: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 222: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 223: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 224: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 225: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 226: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 227: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 228: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 229: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 230: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 231: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 232: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 233: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 234: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 235: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 236: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 237: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 238: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 239: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 240: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 241: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	195, // 242: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 243: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 244: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	204, // 245: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 246: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 247: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 248: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 249: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 250: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	205, // 251: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 252: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 253: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 254: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 255: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 256: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 257: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 258: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 259: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 260: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 261: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 262: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 263: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 264: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 265: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 266: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 267: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 268: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 269: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 270: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 271: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 272: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 273: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 274: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 275: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 276: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 277: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 278: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 279: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	206, // 280: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	207, // 281: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	208, // 282: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	209, // 283: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	210, // 284: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	211, // 285: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 286: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 287: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 288: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 289: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 290: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 291: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 292: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 293: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	212, // 294: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	213, // 295: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	214, // 296: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	215, // 297: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	216, // 298: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	217, // 299: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	218, // 300: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 301: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 302: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 303: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	219, // 304: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	220, // 305: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	221, // 306: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	222, // 307: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	21,  // 308: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 309: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	310, // [310:310] is the sub-list for method output_type
+	310, // [310:310] is the sub-list for method input_type
+	310, // [310:310] is the sub-list for extension type_name
+	310, // [310:310] is the sub-list for extension extendee
+	0,   // [0:310] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20765,6 +20834,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_ScheduleDue)(nil),
 		(*Command_WaitFor)(nil),
 		(*Command_RepeatChildren)(nil),
+		(*Command_LendBudget)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -20870,6 +20940,7 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_JobStep)(nil),
 		(*SnapshotRecord_JobWait)(nil),
 		(*SnapshotRecord_Awaited)(nil),
+		(*SnapshotRecord_AskedKeys)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -1,7 +1,7 @@
 package boardpb
 
 // MaxLevel is the highest feature level that this build supports.
-const MaxLevel = 6
+const MaxLevel = 7
 
 // A zero in BoardSettings stands for one of these defaults. Clients need them to show the limits of a board.
 const (

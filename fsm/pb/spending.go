@@ -5,7 +5,7 @@ import "math"
 // Why a budget holds items back, in Result.Field.
 const (
 	FieldBudget         = "budget"          // it is spent
-	FieldBudgetReserved = "budget_reserved" // the running items are expected to spend the rest
+	FieldBudgetReserved = "budget_reserved" // the running items are expected to spend the rest, or their price is not known yet
 	FieldOtherBudget    = "other_budget"    // a claim that adds to a batch (WorkStep.Joins) found only items under other budgets
 )
 
@@ -24,7 +24,7 @@ func (s *Spending) Reported() float64 {
 	})
 }
 
-// Estimated is the part of Sum that was charged for attempts that crashed or reached a time limit without a report.
+// Estimated is the part of Sum that was charged for attempts that crashed or reached a time limit, beyond what they reported.
 func (s *Spending) Estimated() float64 {
 	return s.sumOf(func(p *Spent) (units, nanos int64) { return int64(p.EstimatedUnits), int64(p.EstimatedNanos) })
 }
@@ -69,6 +69,23 @@ func (s *Spending) Reserved(running int) float64 {
 		return 0
 	}
 	return max(0, s.EndedCost*float64(running)/float64(s.Ended)-s.RunningCost)
+}
+
+// PricedJobs is the number of ended jobs from which a budget knows their price well enough to start any number at once.
+const PricedJobs = 512
+
+// IsLearning tells whether a budget knows too little about the price to let so many jobs run. Without an estimate it allows one
+// job, and one more for each that has ended, so the number doubles with each wave.
+func (s *Spending) IsLearning(jobs int) bool {
+	return s.GetPerJob() == 0 && s.GetEnded() < PricedJobs && jobs > int(s.GetEnded())+1
+}
+
+// Paying is how many of the running jobs may be spending. A budget without an estimate leaves out those that wait for others.
+func (s *Spending) Paying(running int) int {
+	if s.GetPerJob() > 0 {
+		return running
+	}
+	return max(0, running-len(s.GetLenders()))
 }
 
 // Stops tells whether the budget is spent, and time will not change that.

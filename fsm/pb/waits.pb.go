@@ -607,6 +607,7 @@ type Awaited struct {
 	InputSum           []byte `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"`                                // a hash of what was posted
 	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again
 	Step               string `protobuf:"bytes,15,opt,name=step,proto3" json:"step,omitempty"`                                                        // of its newest post, as in RepeatChildren
+	PaidBytes          uint64 `protobuf:"varint,17,opt,name=paid_bytes,json=paidBytes,proto3" json:"paid_bytes,omitempty"`                            // feature level 7: it counts for at least this, so that its result needs no more room
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -753,6 +754,66 @@ func (x *Awaited) GetStep() string {
 	return ""
 }
 
+func (x *Awaited) GetPaidBytes() uint64 {
+	if x != nil {
+		return x.PaidBytes
+	}
+	return 0
+}
+
+// AskedKeys is one block of a Bloom filter of the keys whose question has been removed (feature level 7).
+type AskedKeys struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Block         uint32                 `protobuf:"varint,1,opt,name=block,proto3" json:"block,omitempty"`
+	Bits          []byte                 `protobuf:"bytes,2,opt,name=bits,proto3" json:"bits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskedKeys) Reset() {
+	*x = AskedKeys{}
+	mi := &file_fsm_pb_waits_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskedKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskedKeys) ProtoMessage() {}
+
+func (x *AskedKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_waits_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskedKeys.ProtoReflect.Descriptor instead.
+func (*AskedKeys) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AskedKeys) GetBlock() uint32 {
+	if x != nil {
+		return x.Block
+	}
+	return 0
+}
+
+func (x *AskedKeys) GetBits() []byte {
+	if x != nil {
+		return x.Bits
+	}
+	return nil
+}
+
 var File_fsm_pb_waits_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_waits_proto_rawDesc = "" +
@@ -823,7 +884,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xe3\x04\n" +
+	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\x82\x05\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -844,7 +905,9 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\bdoubtful\x18\x10 \x01(\bR\bdoubtful\x12\x1b\n" +
 	"\tinput_sum\x18\r \x01(\fR\binputSum\x12/\n" +
 	"\x13repeated_generation\x18\x0e \x01(\x04R\x12repeatedGeneration\x12\x12\n" +
-	"\x04step\x18\x0f \x01(\tR\x04step\"\x9b\x01\n" +
+	"\x04step\x18\x0f \x01(\tR\x04step\x12\x1d\n" +
+	"\n" +
+	"paid_bytes\x18\x11 \x01(\x04R\tpaidBytes\"\x9b\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vSTATUS_DONE\x10\x01\x12\x11\n" +
@@ -852,7 +915,10 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x10STATUS_CANCELLED\x10\x03\x12\x12\n" +
 	"\x0eSTATUS_MISSING\x10\x04\x12\x12\n" +
 	"\x0eSTATUS_REMOVED\x10\x05\x12\x17\n" +
-	"\x13STATUS_WRONG_PERSON\x10\x06B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x13STATUS_WRONG_PERSON\x10\x06\"5\n" +
+	"\tAskedKeys\x12\x14\n" +
+	"\x05block\x18\x01 \x01(\rR\x05block\x12\x12\n" +
+	"\x04bits\x18\x02 \x01(\fR\x04bitsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_waits_proto_rawDescOnce sync.Once
@@ -867,7 +933,7 @@ func file_fsm_pb_waits_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_waits_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_fsm_pb_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_fsm_pb_waits_proto_goTypes = []any{
 	(JobWait_State)(0),     // 0: raftboard.board.v1.JobWait.State
 	(Awaited_Status)(0),    // 1: raftboard.board.v1.Awaited.Status
@@ -875,6 +941,7 @@ var file_fsm_pb_waits_proto_goTypes = []any{
 	(*RepeatChildren)(nil), // 3: raftboard.board.v1.RepeatChildren
 	(*JobWait)(nil),        // 4: raftboard.board.v1.JobWait
 	(*Awaited)(nil),        // 5: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),      // 6: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_waits_proto_depIdxs = []int32{
 	0, // 0: raftboard.board.v1.JobWait.state:type_name -> raftboard.board.v1.JobWait.State
@@ -898,7 +965,7 @@ func file_fsm_pb_waits_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_waits_proto_rawDesc), len(file_fsm_pb_waits_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

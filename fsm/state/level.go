@@ -20,8 +20,11 @@ const Level4 = 4
 // Level5 brought steps, budgets and the lineage of items.
 const Level5 = 5
 
-// Level6 is the newest feature level. Levels 1 to 5 are released, so their rules never change.
+// Level6 brought jobs that wait, schedules, retrying for a time and the disk budget.
 const Level6 = 6
+
+// Level7 is the newest feature level. Levels 1 to 6 are released, so their rules never change.
+const Level7 = 7
 
 // AtLevel tells whether the rules of a feature level apply.
 func (s *State) AtLevel(level uint32) bool { return s.cluster.Level >= level }
@@ -86,7 +89,12 @@ func isLevel5Field(d protoreflect.FieldDescriptor) bool {
 }
 
 // isLevel6Field tells whether d is a field that feature level 5 does not have.
-func isLevel6Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel6Field) }
+func isLevel6Field(d protoreflect.FieldDescriptor) bool {
+	return isAddedField(d, firstLevel6Field) || isLevel7Field(d)
+}
+
+// isLevel7Field tells whether d is a field that feature level 6 does not have.
+func isLevel7Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel7Field) }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
@@ -227,11 +235,27 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Awaited":        1,
 }
 
+// constant: the same for feature level 7.
+var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"AskedKeys":      1,
+	"AttemptLog":     29,
+	"Awaited":        17,
+	"BudgetCharge":   5,
+	"Command":        220,
+	"FollowUp":       15,
+	"Loop":           21,
+	"Retries":        10,
+	"SnapshotRecord": 95,
+	"Spending":       16,
+}
+
 // RecordLevel is the feature level that a cluster needs in order to store a record.
-// The kinds of follow-up are numbered in the order in which they were added: triggersLeft is the last kind of level 4, and
-// stepsLeft the last of level 5.
+// The kinds of follow-up are numbered in the order in which they were added: triggersLeft is the last kind of level 4,
+// stepsLeft the last of level 5, and waitsLeft the last of level 6.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
+	case r.GetFollowUp().GetKind() > waitsLeft, hasField(r.ProtoReflect(), isLevel7Field):
+		return Level7
 	case r.GetFollowUp().GetKind() > stepsLeft, hasField(r.ProtoReflect(), isLevel6Field):
 		return Level6
 	case r.GetFollowUp().GetKind() > triggersLeft, hasField(r.ProtoReflect(), isLevel5Field):

@@ -13,35 +13,42 @@ func TestLevel1StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 506
 	got := countStoredFields(func(d protoreflect.FieldDescriptor) bool { return isLevel2Field(d) || isLevel3Field(d) })
 	if got != released {
-		t.Errorf("level 1 has %d stored fields, and was released with %d: list each new field in firstLevel6Field", got, released)
+		t.Errorf("level 1 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
 	}
 }
 
 func TestLevel2StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 918
 	if got := countStoredFields(isLevel3Field); got != released {
-		t.Errorf("level 2 has %d stored fields, and was released with %d: list each new field in firstLevel6Field", got, released)
+		t.Errorf("level 2 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
 	}
 }
 
 func TestLevel3StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 1037
 	if got := countStoredFields(isLevel4Field); got != released {
-		t.Errorf("level 3 has %d stored fields, and was released with %d: list each new field in firstLevel6Field", got, released)
+		t.Errorf("level 3 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
 	}
 }
 
 func TestLevel4StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 1290
 	if got := countStoredFields(isLevel5Field); got != released {
-		t.Errorf("level 4 has %d stored fields, and was released with %d: list each new field in firstLevel6Field", got, released)
+		t.Errorf("level 4 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
 	}
 }
 
-func level5StoresOnlyReleasedFields(t *testing.T) {
+func TestLevel5StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 1433
 	if got := countStoredFields(isLevel6Field); got != released {
-		t.Errorf("level 5 has %d stored fields, and was released with %d: list each new field in firstLevel6Field", got, released)
+		t.Errorf("level 5 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
+	}
+}
+
+func level6StoresOnlyReleasedFields(t *testing.T) {
+	const released = 1605
+	if got := countStoredFields(isLevel7Field); got != released {
+		t.Errorf("level 6 has %d stored fields, and was released with %d: list each new field in firstLevel7Field", got, released)
 	}
 }
 

@@ -324,7 +324,7 @@ func (b *Board) RuleStates() []RuleState {
 	}
 	b.ruleStates = new([]RuleState)
 	ruleTable.all(b.published, func(r *boardpb.QueueRule) bool {
-		state := RuleState{QueueRule: r, Matcher: patternOf(r)}
+		state := RuleState{QueueRule: r, Matcher: patternOf(r), skipsLearning: budgetsSkipLearning(b)}
 		b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, state.Matcher.Prefix(), func(key string, _ *boardpb.Lease) bool {
 			if state.Matcher.Match(key) {
 				state.Running++

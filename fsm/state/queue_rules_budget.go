@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -14,7 +15,7 @@ import (
 // items back. The rule itself stores the sums, so they outlive the items. QueueBudget in board.proto says what is included.
 
 // When Spending.Ended reaches recentEnded, it and EndedCost are halved, so that older attempts weigh less in the mean cost.
-const recentEnded = 1024
+const recentEnded = 2 * boardpb.PricedJobs
 
 func (x *Txn) hasBudget(r *ruleIndex) bool { return len(x.Rule(r.pattern.text).GetBudgets()) > 0 }
 
@@ -36,7 +37,7 @@ func withBudgets(r *boardpb.QueueRule, change func(*boardpb.Spending)) *boardpb.
 		r.Budgets[i] = &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs, Spent: s.Spent,
 			Unreported: s.Unreported, RunningCost: s.RunningCost, EndedCost: s.EndedCost, Ended: s.Ended, LastEnding: s.LastEnding,
 			PerJob: s.PerJob, UnreportedLost: s.UnreportedLost, FirstLostRev: s.FirstLostRev,
-			RecentCost: s.RecentCost, RecentItems: s.RecentItems, UnpricedItems: s.UnpricedItems}
+			RecentCost: s.RecentCost, RecentItems: s.RecentItems, UnpricedItems: s.UnpricedItems, Lenders: s.Lenders}
 		change(r.Budgets[i])
 	}
 	return r
@@ -142,7 +143,21 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 		reported:  slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation }),
 		log:       x.AttemptLog(old.Key, old.Generation),
 	}
-	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) { x.addEndedAttempt(s, &attempt) })
+	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) {
+		x.addEndedAttempt(s, &attempt)
+		if i, lent := slices.BinarySearch(s.Lenders, l.Key); lent {
+			s.Lenders = slices.Concat(s.Lenders[:i], s.Lenders[i+1:])
+		}
+	})
+}
+
+// LendBudget records that the job of a held key waits for other items. That lasts until its attempt ends.
+func (x *Txn) LendBudget(key string) {
+	x.changeBudgets(key, func(_ string, s *boardpb.Spending) {
+		if i, lent := slices.BinarySearch(s.Lenders, key); !lent {
+			s.Lenders = slices.Concat(s.Lenders[:i], []string{strings.Clone(key)}, s.Lenders[i:])
+		}
+	})
 }
 
 // addEndedAttempt does the work of endSpending for one budget.
@@ -184,12 +199,13 @@ func (x *Txn) reusesWork(held *boardpb.Lease) bool {
 	return resumes || x.ItemReview(held.Key) != nil || held.FinishedOn != ""
 }
 
-// budgetHold tells whether one budget holds back a grant that would add so many leases. It does if it is spent, or if what is
-// left is reserved for running jobs.
+// budgetHold tells whether one budget holds back a grant that would add so many leases. It does if it is spent, if what is
+// left is reserved for running jobs, or if it has yet to learn what those cost.
 func (r RuleState) budgetHold(s *boardpb.Spending, leases int) Hold {
 	// The reserved amount is raised by this factor. Otherwise, when the rest of the budget is just enough for the running jobs, a
 	// rounding error could let one more start.
 	const rounding = 1 + 1e-9
+	paying := s.Paying(r.Running)
 	switch {
 	case s.IsSpent():
 		h := Hold{Why: boardpb.FieldBudget, Rule: r.QueueRule, Budget: s}
@@ -200,7 +216,8 @@ func (r RuleState) budgetHold(s *boardpb.Spending, leases int) Hold {
 			rest.Spent = rest.Spent[1:]
 		}
 		return h
-	case r.Running > 0 && leases > 0 && s.Reserved(r.Running+leases-1)*rounding >= s.Budget.GetLimit()-s.Sum():
+	case paying == 0 || leases == 0: // one job can start while any budget is left
+	case s.Reserved(paying+leases-1)*rounding >= s.Budget.GetLimit()-s.Sum(), s.IsLearning(paying+leases) && !r.skipsLearning:
 		return Hold{Why: boardpb.FieldBudgetReserved, Rule: r.QueueRule, Budget: s}
 	}
 	return Hold{}
@@ -230,7 +247,7 @@ func (x *Txn) fitsBatch(rules []*ruleIndex) bool {
 // forkSpending adapts the copy of a budget to a fork, which has no leases and no records of lost attempts. It clears the revs at
 // which lost attempts were charged, because the fork's own revs may begin below them.
 func forkSpending(s *boardpb.Spending) {
-	s.RunningCost, s.FirstLostRev = 0, 0
+	s.RunningCost, s.FirstLostRev, s.Lenders = 0, 0, nil
 	s.Spent = slices.Clone(s.Spent)
 	for i, part := range s.Spent {
 		s.Spent[i] = cloneSpent(part)
@@ -244,7 +261,7 @@ func isUnsoundBudget(s *boardpb.Spending) bool {
 	if !isAmount(b.GetLimit()) || b.Limit == nil || !isAmount(s.PerJob) {
 		return true
 	}
-	if b.PerMs < 0 || b.PerMs > MaxDelayMs || s.UnreportedLost > s.Unreported {
+	if b.PerMs < 0 || b.PerMs > MaxDelayMs || s.UnreportedLost > s.Unreported || !slices.IsSorted(s.Lenders) {
 		return true
 	}
 	for _, n := range []float64{s.RunningCost, s.EndedCost, s.RunningCost + s.EndedCost, s.RecentCost, s.RecentItems, s.MeanCost()} {

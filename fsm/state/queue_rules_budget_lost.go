@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -11,9 +12,9 @@ import (
 )
 
 // A job that crashes or reaches its time limit has probably spent something, and had no chance to report it. Its attempt is
-// called lost. A budget that has an estimate per job charges that estimate for a lost attempt. Any other budget counts the
-// attempt as unreported. A record in the table of attempt logs lists these charges, so that a late report can undo them, whatever
-// has become of the item.
+// called lost. A budget that has an estimate per job charges a lost attempt what its reports lack of that estimate. Any other
+// budget counts the attempt as unreported, unless it has reported. A record in the table of attempt logs lists these charges, so that
+// a late report can lower them, whatever has become of the item.
 
 // lostSuffix follows the id of an attempt's log to make the id of that record.
 const lostSuffix = "l"
@@ -70,32 +71,89 @@ func (x *Txn) batchHasReported(v *boardpb.AttemptLog, name string) bool {
 	return v.GetSharesKey() != "" && x.hasReported(v.SharesKey, v.SharesGeneration, name)
 }
 
-// chargeLost charges each budget whose count a lost attempt has not reported.
+// reportedTotal is an attempt's total of a count.
+func (x *Txn) reportedTotal(key string, generation uint64, name string) float64 {
+	totals := totalsOf(x.ItemCounts(key), generation)
+	if unlisted := x.UnlistedAttempt(key, generation); unlisted != nil {
+		totals = unlisted.Unlisted.Counts
+	}
+	if i := slices.IndexFunc(totals, func(c *boardpb.Count) bool { return c.Name == name }); i >= 0 {
+		return totals[i].Value
+	}
+	return 0
+}
+
+// lostRecord returns a copy of the record of an attempt's charges, or a new one without any.
+func (x *Txn) lostRecord(key string, generation uint64) *boardpb.AttemptLog {
+	if v, _ := lookup(x, logTable, logID(key, generation)+lostSuffix); v != nil {
+		return proto.CloneOf(v)
+	}
+	return &boardpb.AttemptLog{Key: key, Generation: generation, WallMs: x.Wall(), Lost: &boardpb.LostAttempt{Rev: x.Rev()}}
+}
+
+// chargeFor returns the charge of a record for one budget. It adds an empty one if there is none.
+func chargeFor(v *boardpb.AttemptLog, pattern, name string, perMs int64) *boardpb.BudgetCharge {
+	for _, c := range v.Lost.Charges {
+		if c.Pattern == pattern && c.Name == name && c.PerMs == perMs {
+			return c
+		}
+	}
+	c := &boardpb.BudgetCharge{Pattern: pattern, Name: name, PerMs: perMs}
+	v.Lost.Charges = append(v.Lost.Charges, c)
+	return c
+}
+
+// chargeLost charges the budgets of a lost attempt.
 func (x *Txn) chargeLost(held *boardpb.Lease) {
 	log := x.AttemptLog(held.Key, held.Generation)
-	lost := &boardpb.LostAttempt{Rev: x.Rev()}
-	v := &boardpb.AttemptLog{Key: held.Key, Generation: held.Generation, WallMs: x.Wall(),
-		SharesKey: log.GetSharesKey(), SharesGeneration: log.GetSharesGeneration(), Lost: lost}
+	// The first item of a batch has a record already if its report has paid for others that were lost before it.
+	v := x.lostRecord(held.Key, held.Generation)
+	v.SharesKey, v.SharesGeneration, v.Lost.Rev = log.GetSharesKey(), log.GetSharesGeneration(), x.Rev()
 	x.changeBudgets(held.Key, func(pattern string, s *boardpb.Spending) {
-		switch name := s.Budget.Name; {
-		case x.hasReported(v.Key, v.Generation, name), x.batchHasReported(v, name):
-			return
+		name := s.Budget.Name
+		charge := func() *boardpb.BudgetCharge { return chargeFor(v, pattern, name, s.Budget.PerMs) }
+		switch {
 		case s.Budget.PerMs > 0 && x.ClosedRev() > 0: // the windows of a closed board stay empty
-			return
+		case s.PerJob > 0 && !anyReportReplacesEstimate(x):
+			c := charge()
+			c.AtLeast += s.PerJob
+			c.Amount = x.shortfall(v, c)
+			addEstimate(s, c.Amount, x.T(), v.Lost.Rev)
+		case x.hasReported(v.Key, v.Generation, name), x.batchHasReported(v, name):
 		case s.PerJob > 0:
-			addEstimate(s, x.T(), lost.Rev)
+			charge().Amount = s.PerJob
+			addEstimate(s, s.PerJob, x.T(), v.Lost.Rev)
 		default:
+			charge()
 			s.Unreported++
 			s.UnreportedLost++
 			if s.FirstLostRev == 0 {
-				s.FirstLostRev = lost.Rev
+				s.FirstLostRev = v.Lost.Rev
 			}
 		}
-		lost.Charges = append(lost.Charges, &boardpb.BudgetCharge{Pattern: pattern, Name: s.Budget.Name, PerMs: s.Budget.PerMs, Amount: s.PerJob})
 	})
-	if len(lost.Charges) > 0 {
+	if len(v.Lost.Charges) > 0 {
 		x.PutAttemptLog(v)
 	}
+}
+
+// shortfall returns what the reports of the lost attempt v lack of c.AtLeast. The first item of a batch may report for all, so what it
+// has reported beyond its own AtLeast pays for v. That amount is added to its AtLeast, so that it pays for no other item too.
+func (x *Txn) shortfall(v *boardpb.AttemptLog, c *boardpb.BudgetCharge) float64 {
+	lack := max(0, c.AtLeast-c.PaidByBatch-x.reportedTotal(v.Key, v.Generation, c.Name))
+	if lack == 0 || v.SharesKey == "" || v.SharesKey == v.Key {
+		return lack
+	}
+	first := x.lostRecord(v.SharesKey, v.SharesGeneration)
+	own := chargeFor(first, c.Pattern, c.Name, c.PerMs)
+	paid := min(lack, x.reportedTotal(first.Key, first.Generation, c.Name)-own.AtLeast)
+	if paid <= 0 {
+		return lack
+	}
+	own.AtLeast += paid
+	c.PaidByBatch += paid
+	x.PutAttemptLog(first)
+	return lack - paid
 }
 
 // ReplaceEstimates runs when the report o has been stored. It takes back what the budgets have charged for lack of that report,
@@ -135,24 +193,30 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 	}
 }
 
-// undoCharges takes back those charges of the record v whose counts are now reported. It drops a record that has none left.
+// undoCharges lowers those charges of the record v whose counts are now reported. It drops a record that has none left.
 func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bool) {
-	replaced := func(c *boardpb.BudgetCharge) bool { return isReported(c.Name) }
-	if !slices.ContainsFunc(v.Lost.Charges, replaced) {
+	// A charge with AtLeast stays even at 0, because it says how much of the attempt's total has been used.
+	isUndone := func(c *boardpb.BudgetCharge) bool { return c.AtLeast == 0 && isReported(c.Name) }
+	if !slices.ContainsFunc(v.Lost.Charges, func(c *boardpb.BudgetCharge) bool { return isReported(c.Name) }) {
 		return
 	}
+	v = proto.CloneOf(v)
 	x.changeBudgets(v.Key, func(pattern string, s *boardpb.Spending) {
 		for _, c := range v.Lost.Charges {
-			isOfBudget := c.Pattern == pattern && c.Name == s.Budget.Name && c.PerMs == s.Budget.PerMs
-			if isOfBudget && replaced(c) {
+			switch isOfBudget := c.Pattern == pattern && c.Name == s.Budget.Name && c.PerMs == s.Budget.PerMs; {
+			case !isOfBudget:
+			case isUndone(c):
 				undoCharge(s, c, v.Lost.Rev)
+			case c.AtLeast > 0 && c.Amount > 0:
+				rest := min(c.Amount, x.shortfall(v, c))
+				lowerEstimate(s, c.Amount, rest, v.Lost.Rev)
+				c.Amount = rest
 			}
 		}
 	})
-	rest := proto.CloneOf(v)
-	rest.Lost.Charges = slices.DeleteFunc(rest.Lost.Charges, replaced)
-	if len(rest.Lost.Charges) > 0 {
-		x.PutAttemptLog(rest)
+	v.Lost.Charges = slices.DeleteFunc(v.Lost.Charges, isUndone)
+	if len(v.Lost.Charges) > 0 {
+		x.PutAttemptLog(v)
 	} else {
 		const drop = true
 		logTable.put(x, idOfLog(v), nil, drop)
@@ -163,7 +227,7 @@ func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bo
 // counted only such charges from FirstLostRev on. An earlier one belongs to a budget that has since been removed.
 func undoCharge(s *boardpb.Spending, c *boardpb.BudgetCharge, rev uint64) {
 	if c.Amount > 0 {
-		removeEstimate(s, c.Amount, rev)
+		lowerEstimate(s, c.Amount, 0, rev)
 	} else if s.UnreportedLost > 0 && s.FirstLostRev <= rev {
 		s.Unreported--
 		s.UnreportedLost--
@@ -197,5 +261,6 @@ func (in *lostIndex) follow(v *boardpb.AttemptLog, sign int) {
 }
 
 func isUnsoundCharge(c *boardpb.BudgetCharge) bool {
-	return CheckCount(&boardpb.Count{Name: c.Name, Value: c.Amount}) != ""
+	isAmount := func(n float64) bool { return n >= 0 && n <= math.MaxFloat32 }
+	return CheckCount(&boardpb.Count{Name: c.Name, Value: c.Amount}) != "" || !isAmount(c.AtLeast) || !isAmount(c.PaidByBatch)
 }

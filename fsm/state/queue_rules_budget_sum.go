@@ -63,22 +63,22 @@ func addRise(s *boardpb.Spending, t int64, from, to float64) {
 	part.Units, part.Nanos = amountBetween(from, to).addedTo(part.Units, part.Nanos)
 }
 
-func addEstimate(s *boardpb.Spending, t int64, rev uint64) {
+func addEstimate(s *boardpb.Spending, amount float64, t int64, rev uint64) {
 	part := currentPart(s, t)
 	if part.FirstEstimateRev == 0 {
 		part.FirstEstimateRev = rev
 	}
-	changeEstimate(part, amountBetween(0, s.PerJob))
+	changeEstimate(part, amountBetween(0, amount))
 }
 
-// removeEstimate takes back an estimate that was added at a rev. It does nothing if the part with that estimate has left the
+// lowerEstimate changes the amount of an estimate that was added at a rev. It does nothing if the part with that estimate has left the
 // window, or if the budget was removed and set again.
-func removeEstimate(s *boardpb.Spending, amount float64, rev uint64) {
+func lowerEstimate(s *boardpb.Spending, from, to float64, rev uint64) {
 	for i, part := range slices.Backward(s.Spent) {
 		if part.FirstEstimateRev > 0 && part.FirstEstimateRev <= rev {
 			s.Spent = slices.Clone(s.Spent)
 			s.Spent[i] = cloneSpent(part)
-			changeEstimate(s.Spent[i], amountBetween(amount, 0))
+			changeEstimate(s.Spent[i], amountBetween(from, to))
 			return
 		}
 	}

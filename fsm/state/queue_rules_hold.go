@@ -15,6 +15,8 @@ type RuleState struct {
 	*boardpb.QueueRule
 	Matcher Pattern
 	Running int
+
+	skipsLearning bool // see budgetsSkipLearning
 }
 
 // Hold says that a rule allows no grant now. Its zero value allows one.
@@ -70,7 +72,7 @@ func (h Hold) or(other Hold) Hold {
 }
 
 func (x *Txn) ruleState(r *ruleIndex) RuleState {
-	state := RuleState{x.Rule(r.pattern.text), r.pattern, r.counts.running + r.staged.running}
+	state := RuleState{x.Rule(r.pattern.text), r.pattern, r.counts.running + r.staged.running, budgetsSkipLearning(x)}
 	if planted.Bug("M48") && x.cmd.GetClaimNext().GetWaitMs()+x.cmd.GetClaim().GetWaitMs() > 0 { // the bug: who can wait passes the limit
 		state.Running = 0
 	}
@@ -136,7 +138,7 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 	}
 	for _, r := range x.rules {
 		old, _ := ruleTable.on(x.b).get(r.pattern.text)
-		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
+		before, after := RuleState{old, r.pattern, r.counts.running, budgetsSkipLearning(x)}, x.ruleState(r)
 		opened := before.holdOnOneFreeKey().Why != "" && after.holdOnOneFreeKey().Why == ""
 		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
 		// opened covers only claims of one free key. A waiting claim of several keys or for a takeover (see isUneven) may fit

@@ -21,7 +21,7 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 	})
 	t.Run("reader.go", readersRestoreEveryField)
 	t.Run("record_folded.go", foldingKeepsEveryField)
-	t.Run("level.go", level5StoresOnlyReleasedFields)
+	t.Run("level.go", level6StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
 		const decided = 1605
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {

@@ -80,15 +80,16 @@ func (x *UploadRequest) GetData() []byte {
 }
 
 type UploadStart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Board         string                 `protobuf:"bytes,1,opt,name=board,proto3" json:"board,omitempty"`
-	Incarnation   string                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Size          uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`     // of the whole file
-	Resume        string                 `protobuf:"bytes,5,opt,name=resume,proto3" json:"resume,omitempty"`  // of an earlier response from any node. After not_found with the field resume, start again
-	Length        uint64                 `protobuf:"varint,6,opt,name=length,proto3" json:"length,omitempty"` // how many bytes this stream brings; 0: all that are left
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Board          string                 `protobuf:"bytes,1,opt,name=board,proto3" json:"board,omitempty"`
+	Incarnation    string                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Name           string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Size           uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`                                          // of the whole file
+	Resume         string                 `protobuf:"bytes,5,opt,name=resume,proto3" json:"resume,omitempty"`                                       // of an earlier response from any node. After not_found with the field resume, start again
+	Length         uint64                 `protobuf:"varint,6,opt,name=length,proto3" json:"length,omitempty"`                                      // how many bytes this stream brings; 0: all that are left
+	RestoresSha256 string                 `protobuf:"bytes,7,opt,name=restores_sha256,json=restoresSha256,proto3" json:"restores_sha256,omitempty"` // an operator brings this content back from a backup, for no board. If the store has it, the answer comes at once
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UploadStart) Reset() {
@@ -161,6 +162,13 @@ func (x *UploadStart) GetLength() uint64 {
 		return x.Length
 	}
 	return 0
+}
+
+func (x *UploadStart) GetRestoresSha256() string {
+	if x != nil {
+		return x.RestoresSha256
+	}
+	return ""
 }
 
 type UploadResponse struct {
@@ -937,14 +945,15 @@ const file_transport_pb_attachments_proto_rawDesc = "" +
 	"\x1etransport/pb/attachments.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x18fsm/pb/attachments.proto\"T\n" +
 	"\rUploadRequest\x12/\n" +
 	"\x05start\x18\x01 \x01(\v2\x19.raftboard.v1.UploadStartR\x05start\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\x9d\x01\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xc6\x01\n" +
 	"\vUploadStart\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06resume\x18\x05 \x01(\tR\x06resume\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\x04R\x06length\"\x99\x02\n" +
+	"\x06length\x18\x06 \x01(\x04R\x06length\x12'\n" +
+	"\x0frestores_sha256\x18\a \x01(\tR\x0erestoresSha256\"\x99\x02\n" +
 	"\x0eUploadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x1a\n" +
 	"\baccepted\x18\x02 \x01(\bR\baccepted\x12\x16\n" +

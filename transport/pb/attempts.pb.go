@@ -311,6 +311,7 @@ type AttemptRow struct {
 	SharesKey      string                 `protobuf:"bytes,19,opt,name=shares_key,json=sharesKey,proto3" json:"shares_key,omitempty"`                   // its log is that of this item's batch, and is left out if the caller may not read that item
 	FailedFiles    uint32                 `protobuf:"varint,20,opt,name=failed_files,json=failedFiles,proto3" json:"failed_files,omitempty"`            // so many files of this attempt are stored as KEY@failed
 	Stopped        bool                   `protobuf:"varint,30,opt,name=stopped,proto3" json:"stopped,omitempty"`                                       // see Previous.stopped
+	LogWithheld    bool                   `protobuf:"varint,31,opt,name=log_withheld,json=logWithheld,proto3" json:"log_withheld,omitempty"`            // its log and progress are left out, because they may also be about items that the caller may not read
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -488,6 +489,13 @@ func (x *AttemptRow) GetFailedFiles() uint32 {
 func (x *AttemptRow) GetStopped() bool {
 	if x != nil {
 		return x.Stopped
+	}
+	return false
+}
+
+func (x *AttemptRow) GetLogWithheld() bool {
+	if x != nil {
+		return x.LogWithheld
 	}
 	return false
 }
@@ -1208,7 +1216,7 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x18\n" +
 	"\adropped\x18\x02 \x01(\x04R\adropped\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"\xd7\x05\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"\xfa\x05\n" +
 	"\n" +
 	"AttemptRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -1235,7 +1243,8 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"shares_key\x18\x13 \x01(\tR\tsharesKey\x12!\n" +
 	"\ffailed_files\x18\x14 \x01(\rR\vfailedFiles\x12\x18\n" +
-	"\astopped\x18\x1e \x01(\bR\astoppedB\v\n" +
+	"\astopped\x18\x1e \x01(\bR\astopped\x12!\n" +
+	"\flog_withheld\x18\x1f \x01(\bR\vlogWithheldB\v\n" +
 	"\t_quiet_ms\"\x8a\x03\n" +
 	"\n" +
 	"ProcessRow\x125\n" +

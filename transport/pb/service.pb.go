@@ -10386,6 +10386,7 @@ type ExportResponse struct {
 	//	*ExportResponse_Header
 	//	*ExportResponse_Records
 	//	*ExportResponse_End
+	//	*ExportResponse_Files
 	Message       isExportResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10455,6 +10456,15 @@ func (x *ExportResponse) GetEnd() *ExportEnd {
 	return nil
 }
 
+func (x *ExportResponse) GetFiles() []byte {
+	if x != nil {
+		if x, ok := x.Message.(*ExportResponse_Files); ok {
+			return x.Files
+		}
+	}
+	return nil
+}
+
 type isExportResponse_Message interface {
 	isExportResponse_Message()
 }
@@ -10471,11 +10481,17 @@ type ExportResponse_End struct {
 	End *ExportEnd `protobuf:"bytes,3,opt,name=end,proto3,oneof"`
 }
 
+type ExportResponse_Files struct {
+	Files []byte `protobuf:"bytes,4,opt,name=files,proto3,oneof"` // after the end, if that announces them: a piece of the archive of attached files
+}
+
 func (*ExportResponse_Header) isExportResponse_Message() {}
 
 func (*ExportResponse_Records) isExportResponse_Message() {}
 
 func (*ExportResponse_End) isExportResponse_Message() {}
+
+func (*ExportResponse_Files) isExportResponse_Message() {}
 
 type ExportHeader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10616,6 +10632,8 @@ func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
 type ExportEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
+	FilesFollow   bool                   `protobuf:"varint,2,opt,name=files_follow,json=filesFollow,proto3" json:"files_follow,omitempty"`
+	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the feature level of the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10653,6 +10671,20 @@ func (*ExportEnd) Descriptor() ([]byte, []int) {
 func (x *ExportEnd) GetRecords() uint64 {
 	if x != nil {
 		return x.Records
+	}
+	return 0
+}
+
+func (x *ExportEnd) GetFilesFollow() bool {
+	if x != nil {
+		return x.FilesFollow
+	}
+	return false
+}
+
+func (x *ExportEnd) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -14439,11 +14471,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x14\n" +
-	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xb7\x01\n" +
+	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xcf\x01\n" +
 	"\x0eExportResponse\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1a.raftboard.v1.ExportHeaderH\x00R\x06header\x127\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.raftboard.v1.ExportRecordsH\x00R\arecords\x12+\n" +
-	"\x03end\x18\x03 \x01(\v2\x17.raftboard.v1.ExportEndH\x00R\x03endB\t\n" +
+	"\x03end\x18\x03 \x01(\v2\x17.raftboard.v1.ExportEndH\x00R\x03end\x12\x16\n" +
+	"\x05files\x18\x04 \x01(\fH\x00R\x05filesB\t\n" +
 	"\amessage\"\xb5\x01\n" +
 	"\fExportHeader\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
@@ -14454,9 +14487,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\awall_ms\x18\x06 \x01(\x03R\x06wallMs\x12\x17\n" +
 	"\anode_id\x18\a \x01(\tR\x06nodeId\"M\n" +
 	"\rExportRecords\x12<\n" +
-	"\arecords\x18\x01 \x03(\v2\".raftboard.board.v1.SnapshotRecordR\arecords\"%\n" +
+	"\arecords\x18\x01 \x03(\v2\".raftboard.board.v1.SnapshotRecordR\arecords\"^\n" +
 	"\tExportEnd\x12\x18\n" +
-	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\x12!\n" +
+	"\ffiles_follow\x18\x02 \x01(\bR\vfilesFollow\x12\x14\n" +
+	"\x05level\x18\x03 \x01(\rR\x05level\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05local\x18\x01 \x01(\bR\x05local\"\x8d\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
@@ -15519,6 +15554,7 @@ func file_transport_pb_service_proto_init() {
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
+		(*ExportResponse_Files)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[132].OneofWrappers = []any{}
 	type x struct{}

@@ -188,6 +188,7 @@ type WaitsAnswer struct {
 	Next    string                 `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	// If key is a question that is still open, and no job is going to use its answer: the message and the hint say why.
 	Unawaited     *pb.Result `protobuf:"bytes,5,opt,name=unawaited,proto3" json:"unawaited,omitempty"`
+	AskedOnce     bool       `protobuf:"varint,10,opt,name=asked_once,json=askedOnce,proto3" json:"asked_once,omitempty"` // key is an item for somebody, and has never asked anything else (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -255,6 +256,13 @@ func (x *WaitsAnswer) GetUnawaited() *pb.Result {
 		return x.Unawaited
 	}
 	return nil
+}
+
+func (x *WaitsAnswer) GetAskedOnce() bool {
+	if x != nil {
+		return x.AskedOnce
+	}
+	return false
 }
 
 type JobWaitRow struct {
@@ -516,13 +524,16 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\rLIST_CHILDREN\x10\x02\x12\r\n" +
 	"\tLIST_LEFT\x10\x03\x12\x0e\n" +
 	"\n" +
-	"LIST_ASKED\x10\x04\"\xd5\x01\n" +
+	"LIST_ASKED\x10\x04\"\xf4\x01\n" +
 	"\vWaitsAnswer\x12.\n" +
 	"\x05waits\x18\x01 \x03(\v2\x18.raftboard.v1.JobWaitRowR\x05waits\x12.\n" +
 	"\x05items\x18\x02 \x03(\v2\x18.raftboard.v1.AwaitedRowR\x05items\x12\x18\n" +
 	"\aparents\x18\x03 \x03(\tR\aparents\x12\x12\n" +
 	"\x04next\x18\x04 \x01(\tR\x04next\x128\n" +
-	"\tunawaited\x18\x05 \x01(\v2\x1a.raftboard.board.v1.ResultR\tunawaited\"u\n" +
+	"\tunawaited\x18\x05 \x01(\v2\x1a.raftboard.board.v1.ResultR\tunawaited\x12\x1d\n" +
+	"\n" +
+	"asked_once\x18\n" +
+	" \x01(\bR\taskedOnce\"u\n" +
 	"\n" +
 	"JobWaitRow\x12/\n" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +

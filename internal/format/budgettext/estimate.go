@@ -57,16 +57,18 @@ func LowEstimate(s *boardpb.Spending) string {
 	return fmt.Sprintf("recent jobs cost %.0f times the estimate %s=%s", s.MeanCost()/s.PerJob, s.Budget.Name, decimal(s.PerJob))
 }
 
-// FirstWave warns that the first jobs to start can overspend a budget that does not know yet what a
-// job costs. It is "" if the budget knows. running is the most items that can run at once, or 0 for
-// no limit.
-func FirstWave(s *boardpb.Spending, running uint32) string {
-	if s.PerJob > 0 || s.MeanCost() > 0 || s.Stops() {
+// Reserved says why a budget that is not spent starts no more jobs. It follows "the queue has spent so much, and".
+func Reserved(s *boardpb.Spending) string {
+	if s.PerJob == 0 && s.MeanCost() == 0 {
+		return "starts more items as the running ones end and show their price"
+	}
+	return "keeps the rest for the items that run" + PerJob(s)
+}
+
+// SlowStart says that a budget does not know yet what a job costs. It is "" if the budget knows.
+func SlowStart(s *boardpb.Spending) string {
+	if s.PerJob > 0 || s.Ended > 0 || s.Stops() {
 		return ""
 	}
-	wave := "one job for every slot of every worker"
-	if running > 0 {
-		wave = countOf(uint64(running), "job")
-	}
-	return "the budget " + Format(s.Budget) + " knows no price yet, so the first wave can spend the full cost of " + wave + ", even if that is more"
+	return "the budget " + Format(s.Budget) + " knows no price yet, so it starts one job, and more as jobs end"
 }

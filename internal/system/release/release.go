@@ -6,7 +6,7 @@ import (
 )
 
 // Next is the number of the release that this tree becomes. tools/package.sh reads this line.
-const Next = "0.6.0"
+const Next = "0.7.0"
 
 // unnumbered is a constant: the releases whose binaries report a commit, with their numbers.
 var unnumbered = map[string]string{"0e6eedc": "0.1.0", "c093288": "0.2.0", "ba2b681": "0.3.0", "8d589a3": "0.4.0"}

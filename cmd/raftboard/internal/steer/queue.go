@@ -1,7 +1,6 @@
 package steer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,7 +114,7 @@ func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, 
 		a.console.Warn("warning: %s", warning)
 	}
 	if len(op.Budgets)+len(op.PerJob) > 0 {
-		a.noteFirstWave(change.after.GetRule(), overlapping)
+		a.noteSlowStart(change.after.GetRule())
 	}
 	// A new rule that matches no item gets a note. Its items may be posted later, but the pattern may also be mistyped.
 	isNewRule := change.before == nil && change.after != nil
@@ -124,23 +123,14 @@ func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, 
 	}
 }
 
-// noteFirstWave warns of budgets that do not know yet what a job costs. Such a budget cannot hold back the
-// first wave, the jobs that start before any has reported its spending.
-func (a *app) noteFirstWave(rule *boardpb.QueueRule, overlapping []*wirepb.RuleRow) {
-	if rule == nil {
-		return
-	}
-	var running uint32 // the lowest running limit among the rules that cover the whole pattern, or 0 for no limit
-	for _, row := range overlapping {
-		if n := row.GetRule().GetMaxRunning(); n > 0 && covers(row.Rule.Pattern, rule.Pattern) {
-			running = min(n, cmp.Or(running, n))
-		}
-	}
+// noteSlowStart tells of budgets that do not know yet what a job costs, since they keep most slots idle at first.
+func (a *app) noteSlowStart(rule *boardpb.QueueRule) {
 	told := map[string]bool{}
-	for _, s := range rule.Budgets {
-		if wave := budgettext.FirstWave(s, running); wave != "" && !told[s.Budget.Name] {
+	for _, s := range rule.GetBudgets() {
+		if start := budgettext.SlowStart(s); start != "" && !told[s.Budget.Name] {
 			told[s.Budget.Name] = true
-			a.console.Suggest("note: $wave; to give an estimate: {queue-per-job $pattern $estimate}", wave, rule.Pattern, s.Budget.Name+"=AMOUNT")
+			a.console.Suggest("note: $start; to start more at once, give an estimate: {queue-per-job $pattern $estimate}",
+				start, rule.Pattern, s.Budget.Name+"=AMOUNT")
 		}
 	}
 }
