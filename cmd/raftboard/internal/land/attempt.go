@@ -112,6 +112,8 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 			b.warn(ctx, unsaved)
 			return err
 		}
+	} else {
+		b.clone.forgetRefusal(a.tree.Ref)
 	}
 	// The ref with the saved work must stay. A sweep removes the other temporary refs, which would slow down every fetch.
 	delete(a.passingRefs, a.ownRef())
@@ -205,8 +207,11 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	if err != nil {
 		return a.postponeStart(ctx, err)
 	}
-	if !a.prepared.Swap(true) {
-		a.warn(ctx, a.tree.findMissingTools(ctx))
+	if !a.prepared.Load() {
+		if err := a.tree.findMissingTools(ctx); err != nil {
+			return cmp.Or(context.Cause(ctx), fmt.Errorf("%w: %w", job.ErrNotStarted, err))
+		}
+		a.prepared.Store(true)
 	}
 	rules := a.rules(conflicts) + a.inheritFiles(ctx, earlier)
 	if err := a.beginReview(ctx); err != nil {

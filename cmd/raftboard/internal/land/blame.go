@@ -155,8 +155,11 @@ func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 	}
 	q := a.clone.inquire(ctx)
 	message := q.messageOf(failed.commit)
-	if q.err != nil || tryEmpty(trialMessage) != nil {
+	if q.err != nil {
 		return errors.Join(failed.error, q.err)
+	}
+	if err := tryEmpty(trialMessage); err != nil {
+		return err
 	}
 	err := try(failed.commit)
 	// The empty commit was accepted. So Git's exit status 1 or a timeout now means that the work's commit is refused.
@@ -165,14 +168,17 @@ func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 		return err
 	}
 	// If the worker wrote the message, try that message without the work.
-	forMessage := !a.commandsMessage && statusOf(tryEmpty(message)) == 1
+	var ofMessage error
+	if !a.commandsMessage {
+		ofMessage = tryEmpty(message)
+	}
 	// If the empty commit now fails too, the refusals came from an outage. Otherwise either the worker's message or the work is the
 	// cause.
 	switch {
 	case tryEmpty(trialMessage) != nil:
 		return err
-	case forMessage:
-		return uncommitted{messageRefused{err}}
+	case statusOf(ofMessage) == 1:
+		return uncommitted{messageRefused{ofMessage}}
 	}
 	return mendable{err}
 }

@@ -85,13 +85,13 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 		return cmp.Or(err, errors.New("conflict markers are left in "+someOf(marked)))
 	}
 	if len(d.messages) > 0 {
-		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, d.messages...))
+		t.Commit, err = a.commitWithHooks(ctx, d, message(a.id, d.messages...))
 	}
 	// If a hook refuses the command's own message, the worker's subject goes on top only if the user has given a template.
 	mayReplaceSubject := !a.commandsMessage || a.CommitMessage != ""
 	if len(d.messages) == 0 || is[messageRefused](err) && mayReplaceSubject {
 		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
-		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
+		t.Commit, err = a.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
 		a.commandsMessage = false
 		if is[messageRefused](err) {
 			// The hooks have refused the worker's own message. Run them on that message without the work, to see which is at fault.
@@ -102,7 +102,7 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 			}
 			if refusal != nil && a.needsTemplate(ctx, d.base, refusal) {
 				t.Refused = false
-				return uncommitted{err}
+				return uncommitted{messageRefused{refusal}}
 			}
 		}
 	}
@@ -113,35 +113,38 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 
 // commitWithHooks commits the staged work, and returns the commit. The error is a mendable if the pre-commit hook refuses, and a
 // messageRefused if a hook that gets the message does.
-func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (string, error) {
+func (a *attempt) commitWithHooks(ctx context.Context, d draft, message string) (string, error) {
+	t := a.tree
 	commit := func() error {
 		_ = os.Remove(t.own(messageFile)) // it may be missing
 		if err := cmp.Or(t.git.do(ctx, "update-ref", "--no-deref", "HEAD", d.base), t.beginMerge()); err != nil {
 			return err
 		}
-		switch err := t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-"); {
-		case statusOf(err) != 1: // Git exits with 1 if a hook refuses
-			return err
-		case exists(t.own(messageFile)):
-			return messageRefused{namingHooks(err, t.clone.messageHooks()...)}
-		case t.clone.hasHook("pre-commit"):
-			return mendable{namingHooks(err, "pre-commit")}
-		default:
-			return mendable{err}
-		}
+		return t.git.reading(message).do(ctx, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")
 	}
+	const refused = 1 // Git's exit status if a hook refuses
 	err := commit()
 	// A hook that formats files fails after it has changed them. So stage again, and if the files have changed, try once more.
-	if is[mendable](err) {
-		if formatted, stageErr := t.stage(ctx, d.base); stageErr != nil {
+	if statusOf(err) == refused && !exists(t.own(messageFile)) {
+		formatted, stageErr := t.stage(ctx, d.base)
+		if stageErr != nil {
 			t.Refused = true
-			err = stageErr
-		} else if !slices.Equal(formatted, d.work) {
+			return "", stageErr
+		}
+		if !slices.Equal(formatted, d.work) {
 			err = commit()
 		}
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+	case statusOf(err) != refused:
 		return "", err
+	case exists(t.own(messageFile)):
+		return "", messageRefused{namingHooks(a.withholdOutput(ctx, err), t.clone.messageHooks()...)}
+	case t.clone.hasHook("pre-commit"):
+		return "", mendable{namingHooks(a.withholdOutput(ctx, err), "pre-commit")}
+	default:
+		return "", mendable{err}
 	}
 	q := t.git.inquire(ctx)
 	// A hook may have added files that must not land, or moved HEAD. The commit is then made again, from the index.
@@ -210,14 +213,14 @@ func (a *attempt) checkSubmodules(ctx context.Context, work []change) error {
 		inside.git.dir = filepath.Join(t.Dir, c.path)
 		// A changed link to a repository can land only if it is a submodule, and a remote branch or a tag of it contains the commit.
 		if commit, is := c.submoduleCommit(); is && (!t.hasSubmodules() || inside.run("for-each-ref", "--contains", commit, "refs/remotes", "refs/tags") == "") {
-			a.log("%s", inside.run("log", "--patch", "--max-count=20", commit, "--not", "--remotes"))
-			return errors.Join(fmt.Errorf("%s is a repository of its own, and no submodule's remote has its commit %s; the log has the patch", c.path, short(commit)), inside.err)
+			patch := inside.run("log", "--patch", "--binary", "--max-count=20", commit, "--not", "--remotes")
+			failure := fmt.Errorf("%s is a repository of its own, and no submodule's remote has its commit %s", c.path, short(commit))
+			return errors.Join(t.withholdPatch(failure, patch), inside.err)
 		}
 	}
 	changes, err := t.inSubmodules(ctx, showChanges)
 	if err == nil && changes != t.submodules && changes != "" {
-		a.log("%s", changes)
-		return errors.New("changes inside a submodule cannot land; the log has the patch")
+		return t.withholdPatch(errors.New("changes inside a submodule cannot land"), changes)
 	}
 	return err
 }

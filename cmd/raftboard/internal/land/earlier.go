@@ -162,7 +162,7 @@ func (a *attempt) rules(conflicts []string) string {
 		text += "Your changes are merged only if this command passes: " + a.Mask(a.Check) + "\n"
 	}
 	if a.note.From != nil {
-		text += "The files already have the work of an earlier attempt, which `git diff HEAD` shows. Go on from it, and mend what made it fail.\n"
+		text += "The files already have the work of an earlier attempt, which `git diff HEAD` shows. Go on from it, and mend what made it fail.\n" + a.ruleOfRefusal()
 	}
 	if len(a.tree.Merged) > 0 {
 		text += "That work includes a merge, which the worker will record as one. Do not merge again.\n"

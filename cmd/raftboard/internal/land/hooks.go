@@ -87,12 +87,12 @@ func (t *tree) findMissingTools(ctx context.Context) error {
 	q := t.clone.inquire(ctx)
 	q.git.dir = t.Dir
 	if !t.clone.hasLFS && q.run("ls-files", ":(attr:filter=lfs)") != "" {
-		return errors.New("this repository uses Git LFS, which this machine lacks, so commands see pointers and large files land in Git itself; " +
+		return errors.New("this repository uses Git LFS, which this machine lacks, so commands would see pointers and large files would land in Git itself; " +
 			"run git lfs install, and start the worker again")
 	}
 	installed := &clone{hooks: q.run("rev-parse", "--path-format=absolute", "--git-path", "hooks")}
 	if q.err == nil && installed.hasHook("pre-commit") && !t.clone.hasHook("pre-commit") {
-		return errors.New("the work trees have Git hooks that your checkout lacks, and only yours run; install them in " + t.clone.dir +
+		return errors.New("the work trees have Git hooks that your checkout lacks, and only yours would run; install them in " + t.clone.dir +
 			", as with npm install, and start the worker again")
 	}
 	return q.err

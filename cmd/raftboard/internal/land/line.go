@@ -345,7 +345,13 @@ func (a *attempt) pushNew(ctx context.Context, commit, ref string) error {
 		limited, cancel = a.limited(ctx)
 	}
 	defer cancel()
-	_, err := a.clone.pushFrom(limited, a.tree.git, commit+":"+ref)
+	rejected, err := a.clone.pushFrom(limited, a.tree.git, commit+":"+ref)
+	// Git names no rejected ref if the hook has stopped the push. What the hook says of a commit without changes is harmless.
+	if stoppedByHook := a.clone.hasPushHook() && statusOf(err) == 1 && len(rejected) == 0; stoppedByHook {
+		if changes, unread := a.clone.changes(ctx, "diff-tree", commit+"^", commit); unread != nil || len(changes) > 0 {
+			return a.withholdOutput(ctx, err)
+		}
+	}
 	// If this attempt has pushed its work before, the remote has the large files, because a rebase adds none.
 	pushedBefore := a.secured && a.tree.InUse
 	if err == nil && !pushedBefore {

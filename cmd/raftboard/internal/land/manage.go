@@ -234,7 +234,11 @@ func (b *Branch) Forget(ctx context.Context, may Decisions) (State, error) {
 	for name := range refs {
 		deletions = append(deletions, ":"+b.refs()+name)
 	}
-	return s, errors.Join(b.clone.moveRefs(ctx, deletions...), b.clone.deleteRefs(ctx, b.refs()))
+	local, err := b.clone.localRefs(ctx, b.refs())
+	for name := range local {
+		b.clone.forgetRefusal(b.refs() + name)
+	}
+	return s, errors.Join(err, b.clone.moveRefs(ctx, deletions...), b.clone.deleteRefs(ctx, b.refs()))
 }
 
 // checkIdle refuses while an item is being worked on for the branch.

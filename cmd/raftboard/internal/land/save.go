@@ -14,7 +14,7 @@ import (
 )
 
 // This file saves work that has not landed, after a failure or the death of its worker. The work becomes a commit under
-// a ref of its own, which is pushed if possible, so that the item's next attempt can go on with it on any machine.
+// a ref of its own, which is pushed if the hooks pass it, so that the item's next attempt can go on with it on any machine.
 
 // These limit the list of changed files in a note: its length, and its size as JSON.
 const maxFiles, maxFileBytes = 100, 8 << 10
@@ -48,14 +48,6 @@ func (t *tree) save(ctx context.Context) (err error) {
 		return fmt.Errorf("cannot save the work on %s, so it stays in %s: %w", t.Attempt.Key, t.Dir, err)
 	}
 	return nil
-}
-
-// These begin the subjects of saved work. Work that a hook has refused may hold a secret, so it must not leave the clone.
-const savedSubject, refusedSubject = "chore: save unfinished work on ", "chore: save refused work on "
-
-func (c *clone) wasRefused(ctx context.Context, commit string) (bool, error) {
-	subject, err := c.run(ctx, "log", "-1", "--format=%s", commit, "--")
-	return strings.HasPrefix(subject, refusedSubject), err
 }
 
 func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
@@ -131,7 +123,7 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	defer cancel()
 	there, err := t.isShared(pushing)
 	if err == nil && !there {
-		err = b.sideHooks.run(func() error { return t.pushSaved(pushing) })
+		err = b.sideHooks.run(func() error { return b.pushSaved(pushing, t) })
 	}
 	note.Commit, note.Ref, note.OnlyOn = t.Commit, t.Ref, ""
 	if note.Next != nil {
@@ -154,9 +146,15 @@ func (t *tree) isShared(ctx context.Context) (bool, error) {
 	return found[""] == t.Commit, err // found is keyed by what follows t.Ref in a ref's name, so "" is that ref itself
 }
 
-func (t *tree) pushSaved(ctx context.Context) error {
-	if t.Refused && t.clone.remote != "" {
-		return errors.New("a commit hook has refused it, perhaps for a secret")
+func (b *Branch) pushSaved(ctx context.Context, t *tree) error {
+	err := t.clone.mayLeave(ctx, t.Commit)
+	if errors.Is(err, errUnchecked) {
+		limited, cancel := b.limited(ctx)
+		defer cancel()
+		err = t.passCommitHooks(limited)
+	}
+	if err != nil {
+		return err
 	}
 	if t.clone.hasPushHook() {
 		if err := t.reset(ctx, t.Commit); err != nil { // the hook must judge these files and no others

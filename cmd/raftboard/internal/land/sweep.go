@@ -121,6 +121,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 		}
 		if local[name] != "" {
 			fmt.Fprintln(&localDeletions, "delete", ref)
+			b.clone.forgetRefusal(ref)
 		}
 	}
 	if q.err != nil {
@@ -174,10 +175,14 @@ func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 
 // pushLate pushes work that was saved while the remote was down.
 func (b *Branch) pushLate(ctx context.Context, id attemptID, ref, commit string, item *wirepb.ReviewAnswer) error {
-	if refused, err := b.clone.wasRefused(ctx, commit); refused || err != nil || b.refused[ref] {
-		return err
+	err := b.clone.mayLeave(ctx, commit)
+	// The hooks are not asked now. Outside the work's own tree they may lack their tools, and pass what they have refused there.
+	if errors.Is(err, errRefused) || errors.Is(err, errUnchecked) || b.refused[ref] {
+		return nil
 	}
-	_, err := b.pushCommit(ctx, commit, commit+":"+ref)
+	if err == nil {
+		_, err = b.pushCommit(ctx, commit, commit+":"+ref)
+	}
 	if err == nil {
 		err = b.clone.uploadLargeFiles(ctx, commit)
 	}
