@@ -107,8 +107,8 @@ export function steeringTests() {
     await board.post(["broken"]);
     await board.finish("broken", "scout", "fail", { park: true });
     const supervisor = await open(t, "lists/now", await createToken("grace", "--role supervisor"));
-    await fill(supervisor, "Unpark claims/broken");
-    await confirm(supervisor, "Unparked claims/broken");
+    await fill(supervisor, "Retry claims/broken");
+    await confirm(supervisor, "Retried claims/broken");
   });
 
   test("queues are paused, limited, opened and finished", async (t) => {
@@ -272,34 +272,5 @@ export function steeringTests() {
     await see(page, /KiB used, and the cluster's memory budget is used up/);
     await setBudget("64MiB");
     await see(page, /KiB of [\d.]+ MiB used/);
-  });
-
-  test("below feature level 3 the older actions remain", async (t) => {
-    const { url, call } = await devNode(t, "--max-feature-level", "2");
-    const page = await open(t, `${url}/ui/#/default/queues`, "");
-    await see(page, "Queue rules need feature level 3");
-    await go(page, "default/items");
-    await fill(page, "Post an item", { key: "claims/a", value: "old" });
-    await confirm(page, "Posted claims/a");
-    for (const [how, body, screen, action, outcome] of [
-      ["fail", { reason: "no luck", park: true }, "failures", "Unpark 1 no luck", "Unparked 1 parked item"],
-      ["fail", { retry_after_ms: 3_600_000 }, "items?status=delayed", "Retry claims/a", "Ended the delay of claims/a"],
-      ["complete", {}, "item?key=claims/a", "Reopen claims/a", "Reopened claims/a"],
-    ] as const) {
-      await call(`claims/${(await call("claims", { key: "claims/a" })).lease}/${how}`, body);
-      await go(page, `default/${screen}`);
-      await fill(page, action);
-      assert.equal(await page.getByRole("button", { name: /^(Cancel|Edit)/, includeHidden: true }).count(), 0);
-      await confirm(page, outcome);
-    }
-    for (const screen of ["questions", "inbox", "locks", "agents"]) {
-      await go(page, `default/${screen}`);
-      await see(page, "need feature level 3, and this cluster is at level 2");
-      assert.equal(await page.getByRole("button", { name: /message/i }).count(), 0);
-    }
-    await see(page, "scout");
-    await go(page, "default/access");
-    await see(page, "This cluster has no authentication");
-    await audit(page, "access-dev");
   });
 }

@@ -129,7 +129,7 @@ export function waitTests() {
     const next = await worker(board, "claims/*", RIDE_OUT);
     for (let i = 0; i < 6; i++) await next("fail", { reason: "HTTP 503" });
     const page = await open(t, "ride-out/now");
-    for (const text of ["3 failed items", "HTTP 503", /ends at \d\d:\d\d \(in (2\d|30)m/, "--ride-out 0"])
+    for (const text of ["3 failed items", "HTTP 503", /ends at \d\d:\d\d \(in (2\d|30)m/, "--retry-for"])
       await see(needsRow(page, "ride-out"), text);
     await assertNoAllClear(page);
     await audit(page, "ride-out");

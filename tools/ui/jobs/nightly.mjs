@@ -34,5 +34,5 @@ async function night(job) {
 }
 
 // Without ttlMs, one of the first children would get a lease of five minutes, which a killed worker leaves behind.
-const options = { strict: true, concurrency: 1, ttlMs: 20_000 };
+const options = { concurrency: 1, ttlMs: 20_000 };
 await board.work("claims/night/**", (job) => (job.key.includes("/part/") ? part(job) : night(job)), options);

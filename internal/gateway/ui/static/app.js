@@ -173,7 +173,7 @@ function Dashboard({ onRefused }) {
   /** @type {Loaded<Counts>} */
   const { data: counts, error } = useLive((get) => get("counts"), []);
   const { questions, asked, unread } = usePending(me, counts);
-  const asks = useAsks({ me, counts, cluster: cluster.data });
+  const asks = useAsks({ me, counts });
   const unanswered = asked + (asks.data?.mine.length ?? 0);
   const { view, title = "Not found" } = SCREENS.find((known) => nameOf(known) === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;

@@ -3,7 +3,7 @@
 import { answerActions, loadQuestion, questionText } from "./actions/answer.js";
 import { fileList } from "./attachments.js";
 import { plural } from "./format.js";
-import { allPages, isAuthenticated, knowsWaits, useLive, useSession } from "./live.js";
+import { allPages, hasWorkQueue, isAuthenticated, useLive, useSession } from "./live.js";
 import { processesOf } from "./processes.js";
 import { ifNoQueue } from "./queues.js";
 import { href } from "./route.js";
@@ -55,7 +55,7 @@ async function loadAsks(get, me, previous) {
 
 /** @param {Pick<Session, "me" | "counts" | "cluster">} session @returns {Loaded<Asks>} */
 export function useAsks(session) {
-  const readable = Boolean(session.me) && knowsWaits(session);
+  const readable = Boolean(session.me) && hasWorkQueue(session);
   const none = { mine: [], others: [], restsUntil: 0 };
   return useLive(async (get, previous) => (readable ? loadAsks(get, session.me, previous) : none), [readable], {
     everyMs: 2000,

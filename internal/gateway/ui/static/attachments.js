@@ -2,7 +2,7 @@
 // A preview is pixels on a canvas or plain text, so it has no URL and nothing in it can run.
 import { asProblem, readStart, saveFile } from "./api.js";
 import { bytes, number, plural, visiblePath } from "./format.js";
-import { knowsAttempts, useLive, useSession } from "./live.js";
+import { useLive, useSession } from "./live.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { h } from "./third_party/preact.js";
 import { html, problem, valueBlock } from "./widgets.js";
@@ -107,10 +107,7 @@ export const fileList = (version, files) => (files?.length ? h(Files, { key: ver
 
 /** Loads and lists the files of a version, for a screen that has only a preview of its value. @param {{version: string}} props */
 export function FilesOf({ version }) {
-  const known = knowsAttempts(useSession()); // false if the cluster is too old to have attachments
   /** @type {Loaded<Answer<"listAttachments", "rows">>} */
-  const { data, error } = useLive(async (get) => (known ? get("attachments", { ref: version }) : { rows: [] }), [version, known], {
-    on: "once",
-  });
+  const { data, error } = useLive((get) => get("attachments", { ref: version }), [version], { on: "once" });
   return error ? problem(error) : fileList(version, data?.rows[0]?.attachments);
 }

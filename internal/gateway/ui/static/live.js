@@ -1,4 +1,4 @@
-// The session that all screens share, what the cluster's feature level allows, and the hooks that keep a screen up to date.
+// The session that all screens share, and the hooks that keep a screen up to date.
 // A hidden browser tab loads only the counts that its title shows.
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
 import { currentRoute } from "./route.js";
@@ -8,23 +8,8 @@ import { createContext } from "./third_party/preact.js";
 export const SessionContext = createContext(/** @type {Session} */ ({}));
 export const useSession = () => useContext(SessionContext);
 
-/** Whether the cluster can cancel, edit and assign items, keep queue rules, lock paths and send messages. @param {Session} session */
-export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
-
-/** Whether the cluster keeps logs and attachments, and delivers messages to items. @param {Session} session */
-export const knowsAttempts = ({ cluster }) => !cluster || cluster.level >= 4;
-
-/** @param {Session} session */
-export const knowsTriggers = ({ cluster }) => (cluster?.level ?? 0) >= 4;
-
-/** Whether a trigger can report a stalled queue. @param {Session} session */
-export const knowsStalls = ({ cluster }) => (cluster?.level ?? 0) >= 5;
-
-/** Whether the cluster counts how often a reviewer has sent an item back. @param {Session} session */
-export const countsRounds = ({ cluster }) => (cluster?.level ?? 0) >= 6;
-
-/** Whether jobs can wait on this board. @param {Pick<Session, "cluster" | "counts">} session */
-export const knowsWaits = ({ cluster, counts }) => (cluster?.level ?? 0) >= 6 && counts?.without.includes("lease") === false;
+/** Whether the board is known to have its work queue turned on. @param {Pick<Session, "counts">} session */
+export const hasWorkQueue = ({ counts }) => counts?.without.includes("lease") === false;
 
 /**
  * A signed-in user has a stored credential. The exception is a node's certificate, which has the reserved name "operator".

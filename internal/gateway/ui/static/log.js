@@ -1,7 +1,7 @@
 // The attempts at an item, and the log of one of them. Output makes no events, so the page polls for what is new.
 import { lastWords, place, sumsList } from "./attempts.js";
 import { bytes, duration, period, visible } from "./format.js";
-import { knowsAttempts, useLive, useSession } from "./live.js";
+import { useLive, useSession } from "./live.js";
 import { unfolded } from "./previews.js";
 import { hrefWith } from "./route.js";
 import { useLayoutEffect, useRef } from "./third_party/hooks.js";
@@ -122,7 +122,7 @@ export function useAttempts(claim) {
     everyMs: claim?.status === "held" ? 500 : 2000,
   });
   const log = loaded.data?.attempts.length ? loaded.data : undefined;
-  const cardOfLog = () => log && knowsAttempts(session) && logCard(log, session);
+  const cardOfLog = () => log && logCard(log, session);
   return {
     log: claim && show(loaded, cardOfLog),
     attempts:

@@ -1,7 +1,7 @@
 // The queues of a board: their counts, their rules and the time that they still need.
 import { anyMatches } from "./board/keys.js";
 import { amount, duration, number, plural, rateText, visible } from "./format.js";
-import { canSteer, useLive, useSession } from "./live.js";
+import { useLive, useSession } from "./live.js";
 import { href } from "./route.js";
 import { h } from "./third_party/preact.js";
 import { age, flagBadges, html, toneOf } from "./widgets.js";
@@ -29,7 +29,7 @@ async function loadQueues(get, session) {
   const { counts, scope } = session;
   if (!counts || counts.without.includes("lease")) return [];
   /** @type {{rules: Rule[]}} */
-  const { rules } = canSteer(session) ? await get("queues", { pattern: scope }).catch(ifNoQueue({ rules: [] })) : { rules: [] };
+  const { rules } = await get("queues", { pattern: scope }).catch(ifNoQueue({ rules: [] }));
   /** @type {Map<string, QueueRow>} */
   const rows = new Map(
     (scope ? await countsOfScope(get, scope) : counts.queues).map((counts) => [counts.pattern, { pattern: counts.pattern, counts }]),

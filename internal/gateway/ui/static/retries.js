@@ -15,7 +15,7 @@ function outlook({ rides_out, items, ends_in_ms, next_in_ms, need_second_slot },
   const end = `${clock(Date.parse(now) + ends_in_ms)} (in ${timeLeft(ends_in_ms)})`;
   if (rides_out) {
     return html`${items > 1 ? "Their last attempts wait" : "Its last attempt waits"} until a job succeeds or the ride-out ends at ${end}.${" "}
-      To end the wait, restart the workers with <code>--ride-out 0</code>, or with <code>--retry-for</code> in its place.`;
+      To end the wait, restart the workers with <code>--retry-for</code>.`;
   }
   return [
     next_in_ms ? `The next pause ends in ${timeLeft(next_in_ms)}. ` : "A free worker takes the next try. ",

@@ -5,7 +5,7 @@ import { age, badge, html, refLink, table } from "./widgets.js";
 /** @param {Rounds} rounds @param {string} board */
 const details = ({ count, reviewer, since }, board) =>
   html`Sent back ${plural(count, "time")} in ${age(since, "")}${reviewer && html` by ${refLink(reviewer)}`}.
-    <small class="below">To end this, open the reviewer and cancel it, or set a limit:${" "}
+    <small class="below">To end this, open the reviewer and cancel it, or lower the limit:${" "}
     <code>raftboard board settings max_rounds=${count} -b ${board}</code></small>`;
 
 /** @param {Matches} found @param {string} board */

@@ -1,6 +1,6 @@
 // What the screens about agents share: messages, paths, and what an agent is doing.
 import { number, plural, visible, visiblePath } from "./format.js";
-import { canSteer, useLive } from "./live.js";
+import { useLive } from "./live.js";
 import { href } from "./route.js";
 import { age, flagBadges, html, itemsLink, valueBlock, warnings } from "./widgets.js";
 
@@ -36,12 +36,6 @@ export function usePending(me, counts) {
 /** @returns {Loaded<Answer<"listAgents", "agents" | "total">>} */
 export const useAgents = (wanted = true) =>
   useLive(async (get) => (wanted ? get("who", { limit: 1000 }) : { agents: [], total: 0 }), [wanted], { everyMs: 2000 });
-
-/** @param {Session} session @param {string} what */
-export const levelNotice = (session, what) =>
-  !canSteer(session) &&
-  html`<p class="notice warn"><span>${what} need feature level 3, and this cluster is at level ${session.cluster?.level}.${" "}
-    <a href=${href("cluster")}>See which nodes run an older version.</a></span></p>`;
 
 /** @param {string} path */
 export const pathLink = (path) => html`<a class="key path" href=${href("locks", { path })}><bdi>${visiblePath(path)}</bdi></a>`;

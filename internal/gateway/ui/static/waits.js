@@ -2,7 +2,7 @@
 // They also list the item's children, which are the items that its job has posted.
 import { cancelChildrenAction } from "./actions/children.js";
 import { duration, moment, number, visible } from "./format.js";
-import { knowsWaits, useLive, useSession } from "./live.js";
+import { hasWorkQueue, useLive, useSession } from "./live.js";
 import { lastLine } from "./previews.js";
 import { hrefWith } from "./route.js";
 import { h } from "./third_party/preact.js";
@@ -141,7 +141,7 @@ const waitsCard = ({ waits, next }, after) =>
 export function useWaits(claim) {
   const session = useSession();
   const { wait, children, waits_after: after } = session.params;
-  const item = knowsWaits(session) ? claim : undefined;
+  const item = hasWorkQueue(session) ? claim : undefined;
   const loaded = useLive(async (get) => item && loadWaits(get, item, after), [item?.key, after], { everyMs: 2000 });
   if (!item || !(loaded.data || loaded.error)) return {};
   const present = waitStatus(item) === "waiting" ? item.wait : undefined;

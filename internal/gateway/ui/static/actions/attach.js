@@ -1,7 +1,7 @@
 // The form field for an item's files, and their upload. A file goes in pieces, which are small enough for a proxy and can be sent again.
 import { asProblem, sendPiece } from "../api.js";
 import { bytes, number, visiblePath } from "../format.js";
-import { knowsAttempts, sleep } from "../live.js";
+import { sleep } from "../live.js";
 import { useLayoutEffect, useState } from "../third_party/hooks.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
@@ -101,5 +101,5 @@ export function filePicker(session, label, current = []) {
     return [...kept, ...chosen.map((file) => uploaded.get(file))];
   }
 
-  return { field: knowsAttempts(session) && h(Field, {}), attachments };
+  return { field: h(Field, {}), attachments };
 }

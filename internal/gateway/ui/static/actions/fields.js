@@ -48,11 +48,10 @@ function priorityOptions(initial, blank) {
 
 /**
  * @param {Initial} initial
- * @param {{blank?: string, editing?: boolean, steering: boolean}} options `blank` says what an empty field means.
+ * @param {{blank?: string, editing?: boolean}} options `blank` says what an empty field means.
  *   `editing` is set for items that exist, whose delay stays as it is if its field is empty.
- *   `steering` adds the fields "Assigned to" and "After", which need feature level 3.
  */
-export const itemFields = (initial, { blank, editing, steering }) => html`
+export const itemFields = (initial, { blank, editing }) => html`
   <label>Value<textarea name="value" rows="4" placeholder=${blank} defaultValue=${initial.value} spellcheck=${false} /></label>
   <fieldset><legend>The value is</legend>${["Text", "JSON"].map(
     (format) =>
@@ -61,10 +60,10 @@ export const itemFields = (initial, { blank, editing, steering }) => html`
   <div class="fields">
     <label>Priority<select name="priority">${priorityOptions(initial, blank)}</select></label>
     ${textField("Delay (10m, or 0)", "delay", editing ? "unchanged" : "none")}
-    ${steering && textField("Assigned to", "for", blank ?? "anybody", initial.for)}
+    ${textField("Assigned to", "for", blank ?? "anybody", initial.for)}
   </div>
   ${textField("Needs: keys that must be done first", "needs", blank ?? "none", initial.needs)}
-  ${steering && textField("After: keys or patterns that must have ended first", "after", blank ?? "none", initial.after)}`;
+  ${textField("After: keys or patterns that must have ended first", "after", blank ?? "none", initial.after)}`;
 
 /** @param {FormData} form */
 export function valueIn(form) {

@@ -2,7 +2,7 @@
 import { post } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { visible } from "../format.js";
-import { canSteer, knowsAttempts, useSession } from "../live.js";
+import { useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html, valueBlock } from "../widgets.js";
 import { mistake, textField } from "./fields.js";
@@ -12,7 +12,6 @@ const DISMISSAL = "I will not answer this. Go on without an answer.";
 
 /** Says why the user cannot write to agents, or returns nothing if they can. @param {Session} session */
 export function whyNoMessages(session) {
-  if (!canSteer(session)) return `Replies and messages need feature level 3, and this cluster is at level ${session.cluster?.level}.`;
   if (session.counts?.closed) return "You cannot reply, because this board is closed.";
   if (!hasRole(session, WRITERS))
     return "You cannot reply, because your token only reads. Sign in with one that may write, such as a worker's.";
@@ -35,7 +34,7 @@ const messageDialog = (session, name) => ({
   correctable: true,
   body: html`${textField("To, with commas between names", "to", "scout, analyst", name)}
     ${messageField("Message", Boolean(name))}
-    ${knowsAttempts(session) && html`<small>An item's key reaches its present and later attempts, and “all” reaches everybody.</small>`}
+    <small>An item's key reaches its present and later attempts, and “all” reaches everybody.</small>
     <small>Messages are not private: they are part of the transcript.</small>`,
   run: async (form) => {
     const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
@@ -76,7 +75,7 @@ export const dismissDialog = (session, letter, done) => ({
 /** @param {Omit<Parameters<typeof Action>[0], "roles">} props */
 function MessageAction(props) {
   const session = useSession();
-  return canSteer(session) && !session.counts?.without.includes("transcript") && h(Action, { ...props, roles: WRITERS });
+  return !session.counts?.without.includes("transcript") && h(Action, { ...props, roles: WRITERS });
 }
 
 /** Without a name, the user types the recipients. */
@@ -86,7 +85,7 @@ export const messageAction = (name = "") =>
 /** @param {{claim: Claim}} props */
 function ItemMessageAction({ claim }) {
   const session = useSession();
-  const canWriteToItems = knowsAttempts(session) && !session.scope;
+  const canWriteToItems = !session.scope;
   const hasEnded = ["done", "cancelled"].includes(claim.status);
   return canWriteToItems && !hasEnded && messageAction(claim.key);
 }

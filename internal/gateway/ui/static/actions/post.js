@@ -1,7 +1,6 @@
 // Posting one item.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
-import { canSteer } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
@@ -18,7 +17,7 @@ function dialog(session) {
     verb: "Post",
     correctable: true,
     body: html`<label>Key (end it with / to have a name generated)<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
-      ${itemFields(initial, { steering: canSteer(session) })}${files.field}`,
+      ${itemFields(initial, {})}${files.field}`,
     run: async (form) => {
       const key = typed(form, "key");
       // A key that ends in "/", "/*" or "/**" names a queue, in which the node generates the item's key.

@@ -203,7 +203,7 @@ export async function editDialog(target, session) {
       verb: "Edit",
       past: "Edited",
       trial: { priority: 5 }, // even a dry run of an edit must name some field
-      body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", editing: true, steering: true })}${files.field}
+      body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", editing: true })}${files.field}
         ${target.filter && html`<fieldset><legend>Remove</legend>${CLEARABLE.map(([name, label]) => checkbox(label, `clear-${name}`))}</fieldset>`}
         ${textField("Reason", "reason")}`,
       fields: (form) => editIn(form, initial, files),

@@ -6,7 +6,6 @@ import { duration, number, visible } from "../format.js";
 import { isAuthenticated, useLive, useSession } from "../live.js";
 import { hrefWith } from "../route.js";
 import { withoutSecret } from "../secrets.js";
-import { levelNotice } from "../team.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, facts, filters, html, pager, show, table, tabs } from "../widgets.js";
 
@@ -146,8 +145,7 @@ function nodeInvitation(session) {
     return html`<article><p>This node has no key of the cluster's authority, so it cannot admit others. Join strings need a cluster
       founded with <code>raftboard serve --init</code>.</p>
       <p>Give the new node a certificate from <code>raftboard cert issue</code>, and start it with <code>--join HOST:PORT</code>.</p></article>`;
-  const tooOld = levelNotice(session, "Join strings");
-  return html`<article>${tooOld || html`<p>A join string lets a new machine become a node with one command.</p><div>${inviteNodeAction()}</div>`}</article>`;
+  return html`<article><p>A join string lets a new machine become a node with one command.</p><div>${inviteNodeAction()}</div></article>`;
 }
 
 /** @param {Session} session */

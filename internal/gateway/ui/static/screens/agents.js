@@ -3,7 +3,7 @@ import { messageAction } from "../actions/messages.js";
 import { number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
 import { href } from "../route.js";
-import { countText, doings, levelNotice, useAgents } from "../team.js";
+import { countText, doings, useAgents } from "../team.js";
 import { age, badge, card, empty, filters, html, show, table, tabs, toneOf } from "../widgets.js";
 
 const STATUSES = ["asking", "working", "waiting", "idle", "gone"];
@@ -39,7 +39,6 @@ export function Agents() {
   /** @param {Agent} agent */
   const matches = (agent) => (!status || agent.status === status) && agent.name.toLowerCase().includes(name.toLowerCase());
   return html`
-    ${levelNotice(session, "Messages and locks")}
     ${filters([["name", "Name", "scout"]])}
     <div class="toolbar">${tabs("status", ["", ...STATUSES], status)}${messageAction()}</div>
     ${show(loaded, ({ agents, total }) => {

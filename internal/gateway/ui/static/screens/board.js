@@ -5,7 +5,7 @@ import { RecordCard } from "../board/record.js";
 import { isSchedule, scheduleCard } from "../board/schedules.js";
 import { Topics } from "../board/topics.js";
 import { triggerCard, waitingNotice } from "../board/triggers.js";
-import { knowsTriggers, useChanges, useLive, useSession } from "../live.js";
+import { useChanges, useLive, useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { card, empty, filters, html, show } from "../widgets.js";
 
@@ -15,7 +15,7 @@ export function Board() {
   const pace = { on: counts?.rev, everyMs: 3000 };
   // `counts.without` lists the features that are turned off on this board: "kv" is keys, and "lease" is the work queue.
   const hasKeys = !counts?.without.includes("kv");
-  const hasTriggers = !counts?.without.includes("lease") && knowsTriggers(session);
+  const hasTriggers = !counts?.without.includes("lease");
   /** @type {Loaded<Answer<"getSchema">>} */
   const schema = useLive((get) => get("schema"), [], pace);
   // A schedule's row changes with the clock, even without a new revision. So the triggers are loaded by time alone.

@@ -5,8 +5,8 @@ import { asProblem, post } from "../api.js";
 import { hasRole } from "../dialog.js";
 import { KINDS } from "../feed.js";
 import { plural } from "../format.js";
-import { canSteer, refreshAll, useChanges, useLive, useSession } from "../live.js";
-import { countText, letterCount, letterParts, levelNotice } from "../team.js";
+import { refreshAll, useChanges, useLive, useSession } from "../live.js";
+import { countText, letterCount, letterParts } from "../team.js";
 import { badge, card, empty, focusHeading, html, pager, show, tabs } from "../widgets.js";
 
 const PAGE = 20;
@@ -30,7 +30,7 @@ async function markRead(session, { messages, more }) {
 /** @param {Session} session @param {Letters} page */
 function unreadFooter(session, page) {
   const { messages, more } = page;
-  if (!messages.length || !canSteer(session)) return false;
+  if (!messages.length) return false;
   const button = html`<button type="button" disabled=${session.offline} onClick=${() => markRead(session, page)}>Mark these as read</button>`;
   return html`<footer class="toolbar">
     ${hasRole(session, WRITERS) ? button : "You cannot mark messages as read, because your token only reads."}
@@ -49,7 +49,6 @@ export function Inbox() {
   const loaded = useLive((get) => get("inbox", { after: from, limit: PAGE }), [from], { on });
   const name = session.me?.principal;
   return html`
-    ${levelNotice(session, "Messages")}
     <div class="toolbar">${tabs("show", ["", "all"], which, "unread")}${messageAction()}</div>
     ${show(loaded, (page) =>
       card(

@@ -3,7 +3,7 @@ import { bulkActions } from "../actions/buttons.js";
 import { postAction } from "../actions/post.js";
 import { ITEM_COLUMNS, reasonOf } from "../claims.js";
 import { plural, visible } from "../format.js";
-import { knowsAttempts, useLive, useSession } from "../live.js";
+import { useLive, useSession } from "../live.js";
 import { searchWithPreviews } from "../previews.js";
 import { hrefWith } from "../route.js";
 import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
@@ -46,7 +46,7 @@ export function Items() {
       ["pattern", "Key pattern", scope ?? "claims/*"],
       ["holder", "Holder", "any"],
     ])}
-    <div class="toolbar">${tabs("status", STATUS_TABS.concat(knowsAttempts(session) ? LANDING_TABS : []), status, "all keys")}${hasQueue && postAction()}</div>
+    <div class="toolbar">${tabs("status", STATUS_TABS.concat(LANDING_TABS), status, "all keys")}${hasQueue && postAction()}</div>
     ${failure && groupNotice(example)}
     ${show(found, ({ matches, total, next }) =>
       card(

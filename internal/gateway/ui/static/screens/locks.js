@@ -4,7 +4,7 @@ import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { duration, number, visiblePath } from "../format.js";
 import { useLive, useSession } from "../live.js";
-import { agentLink, levelNotice, pathLink } from "../team.js";
+import { agentLink, pathLink } from "../team.js";
 import { h } from "../third_party/preact.js";
 import { age, card, empty, facts, filters, html, pager, refLink, show, table } from "../widgets.js";
 
@@ -72,7 +72,6 @@ export function Locks() {
   const loaded = useLive((get) => get("locks", { path, holder, after, limit: PAGE }), [path, holder, after]);
   const none = path || holder || after ? "No lock matches." : "Nobody has locked a path.";
   return html`
-    ${levelNotice(session, "Locks on paths")}
     ${filters([
       ["path", "File or directory", "src/parser"],
       ["holder", "Holder", "scout"],

@@ -10,7 +10,7 @@ import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
-import { allPages, countsRounds, knowsAttempts, knowsStalls, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
+import { allPages, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
 import { Plots } from "../plots.js";
 import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
@@ -43,7 +43,7 @@ async function loadItems(get, session) {
     find("stalled", NEEDS_SHOWN),
     find("parked", NEEDS_SHOWN),
     find("held", HELD_SHOWN),
-    knowsAttempts(session) ? find("held_up", NEEDS_SHOWN) : none,
+    find("held_up", NEEDS_SHOWN),
   ]);
   /** @type {Answer<"getFailures", "groups">} */
   const { groups } = parked.total > NEEDS_SHOWN ? await get("failures", { pattern: scope }) : { groups: [] };
@@ -83,7 +83,7 @@ async function loadTrouble(get, session) {
   const hasWorkers = workers.some((w) => w.waiting > 0 || w.processes?.some((row) => row.process.worker_id));
   const none = { matches: [], total: 0 };
   const query = { pattern: scope, status: "looping", limit: NEEDS_SHOWN, count: true };
-  const looping = hasQueue && countsRounds(session) ? await get("search", query).catch(ifNoQueue(none)) : none;
+  const looping = hasQueue ? await get("search", query).catch(ifNoQueue(none)) : none;
   /** @type {Answer<"getQueue", "stranded">} */
   const { stranded } = hasWorkers ? await get("queue", { pattern: scope || "**" }).catch(ifNoQueue({})) : {};
   return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, hasWorkers, time };
@@ -297,9 +297,8 @@ export function Now() {
     on: phaseChanges,
   });
   const hasQueue = !counts?.without.includes("lease");
-  const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope, countsRounds(session)], { everyMs: 3000 });
-  const hasStalls = hasQueue && knowsStalls(session);
-  const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
+  const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope], { everyMs: 3000 });
+  const triggers = useLive(async (get) => (hasQueue ? get("triggers") : { triggers: [] }), [hasQueue], { everyMs: 3000 });
   const loadedQueues = useQueues();
   // The first queue is always shown. The others are shown if they have a rule or items.
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];

@@ -1,7 +1,7 @@
 // The screen Questions: all open questions that agents have sent to a person.
 import { useLive, useSession } from "../live.js";
 import { QuestionList } from "../questions.js";
-import { countText, levelNotice } from "../team.js";
+import { countText } from "../team.js";
 import { h } from "../third_party/preact.js";
 import { card, empty, html, pager, show } from "../widgets.js";
 
@@ -13,7 +13,6 @@ export function Questions() {
   /** @type {Loaded<Letters>} */
   const loaded = useLive((get) => get("questions", { after, limit: PAGE }), [after]);
   return html`
-    ${levelNotice(session, "Questions and replies")}
     ${card(
       "Needs you",
       show(loaded, (page) => [
