@@ -18,17 +18,15 @@ import {
   StopWork,
   Suspended,
   unstorable,
-  WaitFailed,
 } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedJob } from "./guesses.js";
 import { forgetCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
-import { encode, encoding } from "./json.js";
+import { Encoded, encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
 import { withHidden } from "./listing.js";
-import { lacks } from "./older-nodes.js";
 import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { BEST_EFFORT, type Call } from "./session.js";
@@ -107,6 +105,7 @@ export class Attempt {
   #newsRev = 0;
   #inputDir: string | undefined;
   #outputDir: string | undefined;
+  #keepsOutputDir = false;
 
   constructor(
     readonly lease: Lease,
@@ -114,7 +113,7 @@ export class Attempt {
     readonly slot: Slot,
     private readonly options: WorkOptions,
   ) {
-    this.#steps = new Steps(lease, journal, options.strict ? (reason) => this.#interrupt(reason) : undefined);
+    this.#steps = new Steps(lease, journal, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
       lease,
       journal,
@@ -133,9 +132,7 @@ export class Attempt {
       this.lease.stop();
       this.lease.job.abort(error);
     }
-    const isMistake = error instanceof Permanent && !(error instanceof WaitFailed);
     if (error === this.waits.ending) this.#unwinding ??= setTimeout(interrupt, UNWINDING_MS).unref();
-    else if (isMistake && this.options.strict) interrupt();
   }
 
   /**
@@ -156,16 +153,11 @@ export class Attempt {
   async callTool(path: string, call: Call): Promise<Answer> {
     const { session } = this.lease;
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
-    try {
-      // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
-      const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
-      const answer = await session.send("POST", path, { ...call, query: { ...query, news_rev: rev } });
-      this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
-      return answer;
-    } catch (error) {
-      if (!lacks("newsPosition", error)) throw error;
-      return session.send("POST", path, { ...call, query });
-    }
+    // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
+    const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
+    const answer = await session.send("POST", path, { ...call, query: { ...query, news_rev: rev } });
+    this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
+    return answer;
   }
 
   /** `nextClaim` gives the claim for the next item, which is sent in the same request as the completion. */
@@ -180,19 +172,20 @@ export class Attempt {
       }).finally(() => (this.#pending.jobEnded = true));
       this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
+      if (this.#interruption instanceof Permanent) throw this.#interruption; // The job has caught the error for a mistake.
       this.waits.checkReturn();
       const unawaited = this.#pending.leftBehind();
-      if (unawaited?.certain) this.#steps.complain(unawaited.message);
-      else if (unawaited) this.#steps.warnOnce(unawaited.message);
+      if (unawaited) this.#steps.complain(unawaited);
       const lostGetters = describeLostGetters(result, "result");
       if (lostGetters) this.#steps.complain(lostGetters);
+      const encoded = this.#encodeResult(result);
+      this.waits.checkAnswersRead();
       const attachments = this.#outputDir ? await this.#storeOutputs(this.#outputDir) : undefined;
       const askedAt = now();
-      const { claim } = await this.#end("complete", { result: result ?? null, attachments, ...nextClaim() }).catch((error) => {
+      const { claim } = await this.#end("complete", { result: encoded, attachments, ...nextClaim() }).catch((error) => {
         throw lease.rejected(unstorable("the result", error));
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
-      this.waits.warnOfUnreadAnswers();
       return "done";
     } catch (error) {
       // A wait that is still on its way may suspend the item during close(). So this notes first whether a wait has ended the job.
@@ -206,13 +199,24 @@ export class Attempt {
     }
   }
 
+  #encodeResult(result: unknown): Encoded {
+    try {
+      return new Encoded(encoding("body.result", () => encode(result ?? null, "body.result")));
+    } catch (error) {
+      throw this.lease.rejected(unstorable("the result", error));
+    }
+  }
+
   async #storeOutputs(directory: string): Promise<Attachment[]> {
     const { lease } = this;
     const send = (call: Call) => (this.#pastDeadline ? Promise.reject(this.#interruption) : lease.upload(call));
     try {
-      return await uploadOutputs(send, directory);
+      return await uploadOutputs(send, directory, this.options);
     } catch (error) {
-      throw lease.rejected(error);
+      if (!hasCode(error, "bad_request") || error.details.field !== "hidden") throw lease.rejected(error);
+      this.#keepsOutputDir = true;
+      const fix = 'pass work the option hidden: "skip" or "include", and retry the item';
+      throw lease.rejected(new Permanent(`job.outputDir is kept as ${directory}; ${fix}; ${error.details.message}`));
     }
   }
 
@@ -315,7 +319,7 @@ export class Attempt {
       if (error instanceof RetryAfter) {
         const plain = { retry_after_ms: error.delayMs, disk_limit: error instanceof NeedsOtherDisk ? error.limit : undefined };
         const delay = error instanceof PauseWorker ? { pause_worker_ms: error.delayMs } : plain;
-        await this.#end("release", { ...delay, reason }, plain);
+        await this.#end("release", { ...delay, reason }, delay);
       } else if (lease.job.signal.aborted || lease.gaveUp) {
         await this.#end("release", { refund: true }); // The trouble was the cluster's, not the item's.
       } else {
@@ -368,26 +372,19 @@ export class Attempt {
 
   /**
    * Completes, fails or releases the item. The last report goes in the same request, so it costs no commit of its own.
-   * `plain` is sent instead if a hook or an older node refuses `body`.
+   * `plain` is sent instead if a hook refuses the reason in `body`.
    */
   async #end(route: string, body: Answer, plain?: Answer): Promise<Answer> {
     const report = this.journal.lastReport();
     try {
-      const text = encoding("body.result", () => encode({ ...body, report: report?.json }, "body"));
-      const answer = await this.lease.send("POST", route, { body: Buffer.from(text), headers: CLAIM_HEADERS });
+      const answer = await this.lease.send("POST", route, { body: { ...body, report: report?.json }, headers: CLAIM_HEADERS });
       if (answer.message && body.pause_worker_ms) this.lease.session.warnSeldom("pause", answer.message);
       report?.delivered();
       return answer;
     } catch (error) {
-      // An older node refuses the report's member `rising`. Once that refusal is noted, the next report leaves the member out.
-      if (report?.json.rising && this.journal.reporter.risingRefusal.note(error)) return this.#end(route, body, plain);
-      if ((body.kind || body.disk_limit) && lacks("failureKinds", error)) {
-        const belowLevel6 = { kind: undefined, disk_limit: undefined };
-        return this.#end(route, { ...body, ...belowLevel6 }, plain && { ...plain, ...belowLevel6 });
-      }
       const isFromHook = hasCode(error, "forbidden") && error.details.field === "hook";
-      if (!plain || !(lacks("releaseDetails", error) || isFromHook)) throw error;
-      this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without a reason or a pause of the worker: ${error}`);
+      if (!plain || !isFromHook) throw error;
+      this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without its reason: ${error}`);
       return this.#end(route, plain);
     }
   }
@@ -397,9 +394,7 @@ export class Attempt {
     this.#steps.stop();
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
-    const report = this.journal.lastReport()?.json;
-    // There is no time for a second try, so the report leaves out `rising`, which an older node would refuse.
-    const body = { refund: true, report: report && { ...report, rising: undefined } };
+    const body = { refund: true, report: this.journal.lastReport()?.json };
     await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...BEST_EFFORT, body }).finally(() => this.close());
   }
 
@@ -413,7 +408,7 @@ export class Attempt {
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
     forgetCalls(grant.lease);
-    for (const directory of [this.#inputDir, this.#outputDir]) {
+    for (const directory of [this.#inputDir, !this.#keepsOutputDir && this.#outputDir]) {
       if (directory) await removeTree(directory).catch(warn);
     }
   }

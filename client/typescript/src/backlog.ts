@@ -58,7 +58,7 @@ export function batches(list: Iterable<Item>): Answer[] {
     part.needs += needs;
   }
   const id = hash.digest("hex").slice(0, 32);
-  return parts.map(({ rows, offset }) => ({ items: rows, skip_existing: true, backlog: { id, offset, total: items.length } }));
+  return parts.map(({ rows, offset }) => ({ items: rows, backlog: { id, offset, total: items.length } }));
 }
 
 /** Keeps the order, but moves each prerequisite before the first item that waits for it. */

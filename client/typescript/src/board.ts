@@ -5,8 +5,9 @@ import { batches, itemJson } from "./backlog.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
-import { describeLostGetters } from "./getters.js";
+import { refuseLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
+import { checkHidden } from "./hidden-files.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
 import { asChildIfAsking, childMembers, inheritedLease, nameCall } from "./job-posts.js";
@@ -15,14 +16,14 @@ import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
-import { lacks, needsUpgrade, rethrowFor } from "./older-nodes.js";
-import { checkOptions, refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
+import { refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
 import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
+import { postList } from "./post-list.js";
 import { readResults } from "./queue.js";
 import { awaitResult, deadlineAfter } from "./result.js";
 import { type Call, randomName, Session } from "./session.js";
-import { backoff, now, pause } from "./time.js";
+import { backoff, pause } from "./time.js";
 import type * as api from "./types.js";
 import { uploadPaths } from "./uploads.js";
 import { postedKeys } from "./wait-request.js";
@@ -83,45 +84,47 @@ export class Board {
 
   constructor(options: api.ConnectOptions = {}) {
     if (typeof options !== "object") throw new TypeError('give the settings as an object, as in connect({ url: "http://127.0.0.1:8972" })');
+    refuseUnknownOptions("connect", options);
     this.#session = new Session(options);
-    checkOptions(this.#session, "connect", options);
     this.#namedAgent = options.agent;
   }
 
   /** Calls any route, with failover and an idempotency key. The path is relative to the board unless it starts with a slash. */
   async request<T = api.Answer>(method: string, path: string, options: api.RequestOptions = {}): Promise<T> {
-    checkOptions(this.#session, "request", options);
+    refuseUnknownOptions("request", options);
     if (path.includes("?")) throw new TypeError("give the parameters as { query: { name: value } }, not in the path");
     const waits = path === "wait" || options.query?.after_rev !== undefined;
     const waitMs = Number(options.query?.wait_ms ?? (options.body as api.Answer)?.wait_ms ?? (waits ? LONGEST_WAIT_MS : 0));
-    return this.#send<T>(method.toUpperCase(), path, { ...options, waitMs }).catch((error) => rethrowWithMethod(error, path));
+    return this.#send<T>(method.toUpperCase(), path, { ...options, waitMs, isAnyRoute: true }).catch((error) =>
+      rethrowWithMethod(error, path),
+    );
   }
 
   /** Reads a key, or "KEY@VERSION". A missing or deleted key gives undefined. */
   get<T = unknown>(key: string, options: Abortable = {}): Promise<api.Entry<T> | undefined> {
-    checkOptions(this.#session, "get", options);
-    const reading = this.#read<T>(key, options).then(({ entry }) => entry && guidedEntry(this.#session, entry));
-    return withoutValue(this.#session, reading, "await", `get returns a promise: write \`(await board.get("${key}"))?.value\``);
+    refuseUnknownOptions("get", options);
+    const reading = this.#read<T>(key, options).then(({ entry }) => entry && guidedEntry(entry));
+    return withoutValue(reading, `get returns a promise: write \`(await board.get("${key}"))?.value\``);
   }
 
   /** Lists entries by key, all at one revision. A name without * means that key and all below it. An append key gives each entry. */
   list<T = unknown>(pattern = "**", options: Abortable = {}): api.Listing<api.Entry<T>> {
     checkText(pattern, 'list("facts/**")');
-    checkOptions(this.#session, "list", options);
+    refuseUnknownOptions("list", options);
     return listing(`board.list("${pattern}")`, readKeys<api.Entry<T>>(this.#session, pattern, true, options.signal));
   }
 
   /** Like `list`, but gives only the name of each key. */
   keys(pattern = "**", options: Abortable = {}): api.Listing<string> {
     checkText(pattern, 'keys("facts/**")');
-    checkOptions(this.#session, "keys", options);
+    refuseUnknownOptions("keys", options);
     return listing(`board.keys("${pattern}")`, readNames(this.#session, pattern, options.signal));
   }
 
   /** Lists the versions that the board keeps of a key, newest first. */
   history<T = unknown>(key: string, options: Abortable = {}): api.Listing<api.Version<T>> {
     checkText(key, 'history("draft")');
-    checkOptions(this.#session, "history", options);
+    refuseUnknownOptions("history", options);
     return listing(`board.history("${key}")`, readHistory<T>(this.#session, key, options.signal));
   }
 
@@ -129,7 +132,7 @@ export class Board {
   async view(patterns: string | readonly string[], options: api.ViewOptions = {}): Promise<string> {
     const pattern = [patterns].flat();
     for (const one of pattern) checkText(one, 'view("findings/**", { about: "deadlock" })');
-    checkOptions(this.#session, "view", options);
+    refuseUnknownOptions("view", options);
     const { pin, about, limitTokens, mine, signal } = options;
     const inherited = this.#isInherited() ? { key: setting("KEY") ?? setting("BATCH_ITEM"), generation: setting("GENERATION") } : {};
     const { key: item, generation } = this.#attempt()?.lease.grant ?? inherited;
@@ -151,7 +154,7 @@ export class Board {
     // biome-ignore lint/complexity/noArguments: the types must not offer a third parameter.
     if ([...arguments].some((argument) => typeof argument === "function")) throw new TypeError(loopAdvice(patterns));
     for (const one of [patterns].flat()) checkText(one, 'watch("facts/**")');
-    checkOptions(this.#session, "watch", options);
+    refuseUnknownOptions("watch", options);
     return watch(this.#session, patterns, options);
   }
 
@@ -167,13 +170,13 @@ export class Board {
 
   /** Creates a key, or replaces the version `ifVersion`. */
   async set(key: string, value: unknown, options: api.WriteOptions & { ifVersion?: number | "*" } = {}): Promise<api.Written> {
-    checkOptions(this.#session, "set", options);
+    refuseUnknownOptions("set", options);
     return this.#write("PUT", `keys/${key}`, value, options, { if_version: options.ifVersion ?? 0 });
   }
 
   /** Adds an entry to a key. With `unique`, a value that it already has is not added again. */
   async append(key: string, value: unknown, options: api.WriteOptions & { unique?: boolean } = {}): Promise<api.Written> {
-    checkOptions(this.#session, "append", options);
+    refuseUnknownOptions("append", options);
     return this.#write("POST", `append/${key}`, value, options, { unique: options.unique });
   }
 
@@ -207,16 +210,11 @@ export class Board {
     const { summary, source, cites: cite, lease, signal, idempotencyKey } = options;
     const query = { summary, source, cite, lease, ...more };
     const body = Buffer.from(encode(value));
-    this.#warnOfGetters(path.slice(path.indexOf("/") + 1), value);
+    refuseLostGetters(path.slice(path.indexOf("/") + 1), value);
     const call = { body, query, signal, idempotencyKey };
     const written = await this.#send<api.Written & { warning?: string }>(method, path, call).catch(rethrowWithOptions);
     if (written.warning) this.#session.warn(written.warning);
     return written;
-  }
-
-  #warnOfGetters(key: string, value: unknown): void {
-    const lost = describeLostGetters(value, "value");
-    if (lost) this.#session.warnSeldom("getters", `${key}: ${lost}`);
   }
 
   /**
@@ -232,7 +230,7 @@ export class Board {
   mutate<T>(key: string, change: Change<T>, options?: MutateOptions<T>): Promise<api.Written & { value: T }>;
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions<T> = {}): Promise<api.Written & { value: T }> {
     if (typeof change !== "function") throw new TypeError("call mutate(key, (old) => next, { default: first })");
-    checkOptions(this.#session, "mutate", options);
+    refuseUnknownOptions("mutate", options);
     return this.#mutate(key, change, options, 1);
   }
 
@@ -244,7 +242,7 @@ export class Board {
   #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
-      const value = await applyChange(this.#session, key, change, entry ? entry.value : structuredClone(options.default));
+      const value = await applyChange(key, change, entry ? entry.value : structuredClone(options.default));
       const attachments = entry?.attachments;
       try {
         const query = { if_version: version, envelope: attachments && true };
@@ -273,7 +271,7 @@ export class Board {
     fn: (signal: AbortSignal) => T | PromiseLike<T>,
     options: api.LockOptions = {},
   ): Promise<T> {
-    checkOptions(this.#session, "lock", options);
+    refuseUnknownOptions("lock", options);
     const list = [paths].flat();
     const hasPaths = list.length > 0 && list.every((path) => path && typeof path === "string");
     if (!hasPaths || typeof fn !== "function") throw new TypeError("call lock(paths, async (signal) => result, options)");
@@ -283,7 +281,7 @@ export class Board {
 
   /** Ranks entries, inputs, results, messages and shared files by plain words. */
   async search(text: string, options: Abortable & { pattern?: string; limit?: number; offset?: number } = {}): Promise<api.Hits> {
-    checkOptions(this.#session, "search", options);
+    refuseUnknownOptions("search", options);
     const { signal, ...query } = options;
     const call = { query: { text: text.toWellFormed(), ...query }, signal, waitMs: this.#session.timeoutMs };
     return guidedHits(await this.#send("GET", "find", call));
@@ -296,7 +294,7 @@ export class Board {
         field: "key",
       });
     }
-    checkOptions(this.#session, "post", options);
+    refuseUnknownOptions("post", options);
     const posted = await this.#betweenWaits(() => this.#post(key, value, options));
     postedKeys.set(posted, [key]);
     return posted;
@@ -307,7 +305,7 @@ export class Board {
     const members = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
     const lease = child ? await this.#leaseOfParent(options) : given;
     const body = { ...members, ...childMembers(child, lease) };
-    this.#warnOfGetters(key, value);
+    refuseLostGetters(key, value);
     return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
 
@@ -324,7 +322,7 @@ export class Board {
     const lease = given ?? (await (child ? this.#leaseOfParent(options) : this.#leaseOfJob(signal)));
     const item = { ...itemJson({ ...rest, value }), to: queue };
     const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
-    this.#warnOfGetters(queue, value);
+    refuseLostGetters(queue, value);
     try {
       const body = { ...item, ...more, call, ...childMembers(child, lease) };
       return await this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
@@ -334,7 +332,6 @@ export class Board {
       if (hasCode(error, "wrong_mode") && error.details.key?.startsWith(`${queue}/`)) {
         throw withHint(error, `the keys below ${queue} are no items, so give the queue another name`);
       }
-      if (lacks("generatedKeys", error)) throw needsUpgrade("generatedKeys");
       rethrowWithOptions(error);
     }
   }
@@ -359,21 +356,23 @@ export class Board {
     return awaitResult(this.#session, posted, deadline, { signal, headers: this.#origin() });
   }
 
-  /** Stores files and directories, for the option `attachments` of a post. */
-  async upload(paths: string | readonly string[], options: Abortable = {}): Promise<api.Attachment[]> {
-    checkOptions(this.#session, "upload", options);
-    return uploadPaths((piece) => this.#send("POST", "uploads", { ...piece, signal: options.signal }), [paths].flat());
+  /** Stores files and directories, for the option `attachments` of a post. It refuses a directory with hidden files by default. */
+  async upload(paths: string | readonly string[], options: Abortable & api.HiddenOption = {}): Promise<api.Attachment[]> {
+    refuseUnknownOptions("upload", options);
+    checkHidden(options);
+    return uploadPaths((piece) => this.#send("POST", "uploads", { ...piece, signal: options.signal }), [paths].flat(), options);
   }
 
   /** Saves the files of a key or "KEY@VERSION", such as a `result_ref`, and returns their paths. It replaces no file. */
   async download(ref: string, directory: string, options: Abortable = {}): Promise<string[]> {
     for (const argument of [ref, directory]) checkText(argument, 'download(key, "out")');
-    checkOptions(this.#session, "download", options);
+    refuseUnknownOptions("download", options);
     return saveFiles(this.#session, ref, directory, options.signal);
   }
 
   /**
-   * Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`.
+   * Posts any number of items, prerequisites first. It skips one that exists with the same value, and throws "conflict" for another value.
+   * On a full board each batch waits for `waitMs`.
    */
   async postAll(items: Iterable<api.Item>, options: PostAllOptions = {}): Promise<api.Posted> {
     const list = [...items];
@@ -383,7 +382,7 @@ export class Board {
         `postAll takes a list of { key, value }; for new keys, write \`await Promise.all(values.map((value) => board.postTo("${queue}", value)))\``,
       );
     }
-    checkOptions(this.#session, "postAll", options);
+    refuseUnknownOptions("postAll", options);
     const keys = list.map((item) => item.key);
     const posted = await this.#betweenWaits(() => this.#postAll(list, options));
     postedKeys.set(posted, keys);
@@ -393,30 +392,10 @@ export class Board {
   async #postAll(list: api.Item[], options: PostAllOptions): Promise<api.Posted> {
     const { child, signal, waitMs = 0 } = options;
     const lease = child ? await this.#leaseOfParent(options) : options.lease;
-    const total = { posted: 0, existing: 0, different: 0 };
-    for (const item of list) checkOptions(this.#session, "an item of postAll", item);
+    for (const item of list) refuseUnknownOptions("an item of postAll", item);
     const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, lease) }));
-    for (const { key, value } of list) this.#warnOfGetters(key, value);
-    for (const body of bodies) {
-      for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
-        try {
-          const answer = await this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal });
-          for (const name of ["posted", "existing", "different"] as const) total[name] += answer[name];
-          break;
-        } catch (error) {
-          if (hasCode(error, "limit_board_bytes") && now() < deadline) continue;
-          if (!(error instanceof RaftboardError) || !body.backlog.offset) throw error;
-          const hint = `the board has taken ${body.backlog.offset} of the items: mend the cause, and post the list again to add the rest`;
-          throw new RaftboardError({ ...error.details, hint, proposed: "unknown" });
-        }
-      }
-    }
-    if (total.different) {
-      this.#session.warn(
-        `${total.different} of the items already exist with another value, which stays: use new keys, or \`raftboard edit\``,
-      );
-    }
-    return total;
+    for (const { key, value } of list) refuseLostGetters(key, value);
+    return postList((body) => this.#send("POST", "items", { body, query: { lease }, signal }), list, bodies, waitMs, signal);
   }
 
   /** Lists the done items by key. With `waitMs`, which may be Infinity, it first waits until no item can end by itself. */
@@ -424,16 +403,15 @@ export class Board {
     pattern: string,
     options: Abortable & { waitMs?: number } = {},
   ): AsyncGenerator<api.ItemResult<Result, Input>> {
-    checkOptions(this.#session, "results", options);
+    refuseUnknownOptions("results", options);
     const { waitMs, signal } = options;
     const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { waitMs, signal, headers: this.#origin() });
-    return guidedResults(this.#session, pattern, rows);
+    return guidedResults(pattern, rows);
   }
 
   /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
-    if (options?.strict) refuseUnknownOptions("work", options);
-    checkOptions(this.#session, "work", options);
+    refuseUnknownOptions("work", options);
     return new Worker(this.#session, pattern, fn, options).run();
   }
 
@@ -448,15 +426,16 @@ export class Board {
     return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
   }
 
-  /** Completes an item that is assigned to you, such as a job's question. It warns if that job is not going to use the answer. */
+  /**
+   * Completes an item that is assigned to you, such as a job's question. It warns if that job is not going to use the answer.
+   * Give "KEY@VERSION", because a bare key is refused once it has asked anything else.
+   */
   async answer(key: string, value: unknown, options: api.CallOptions = {}): Promise<void> {
     checkText(key, 'answer("approvals/7", "yes")');
     refuseUnknownOptions("answer", options);
     encode(value); // The body would leave out an undefined value.
-    this.#warnOfGetters(key, value);
-    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) =>
-      rethrowFor("answers", error),
-    );
+    refuseLostGetters(key, value);
+    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } });
     if (message) this.#session.warn(message);
   }
 
@@ -466,11 +445,8 @@ export class Board {
     refuseUnknownOptions("addTrigger", options);
     const { everyMs, maxDepth, stalledForMs, signal, ...same } = options;
     const body = { ...same, name, every_ms: everyMs, max_depth: maxDepth, stalled_for_ms: stalledForMs };
-    this.#warnOfGetters(name, same.value);
-    const added = await this.#send<api.TriggerChange>("POST", "triggers", { body, signal }).catch((error) => {
-      if (same.on) throw error;
-      return rethrowFor("schedules", error);
-    });
+    refuseLostGetters(name, same.value);
+    const added = await this.#send<api.TriggerChange>("POST", "triggers", { body, signal });
     if (added.warning && !same.paused) this.#session.warn(added.warning);
     return added;
   }
@@ -501,16 +477,14 @@ export class Board {
   async #steerSchedule(verb: "pause" | "resume", name: string, options: Abortable): Promise<api.TriggerChange> {
     checkText(name, `${verb}Schedule("nightly")`);
     refuseUnknownOptions(`${verb}Schedule`, options);
-    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => rethrowFor("schedules", error));
+    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options);
   }
 
   /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
   async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
     for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
     refuseUnknownOptions("addNamespace", options);
-    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) =>
-      rethrowFor("addNamespace", error),
-    );
+    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal });
   }
 
   /** Returns the board's namespaces and rules, for the prompt of a model that has `tools`. */
@@ -522,7 +496,7 @@ export class Board {
   async tools<Schema = api.Answer>(
     options: { schema?: (json: api.Answer) => Schema; toolsets?: readonly string[] } = {},
   ): Promise<Record<string, api.Tool<Schema>>> {
-    checkOptions(this.#session, "tools", options);
+    refuseUnknownOptions("tools", options);
     const { tools } = await this.#session.send("GET", "tools", { query: { toolsets: options.toolsets?.join() } });
     const creator = this.#attempt(); // A library may call a tool from outside the job's asynchronous context.
     const tool = ({ name, description, input_schema }: api.Answer): api.Tool<Schema> => ({

@@ -7,7 +7,7 @@ import { failure, hasCode, type RaftboardError, RetryAfter } from "./errors.js";
 
 const NOT_ON_WINDOWS = /[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)/i;
 const COMPARED_SPELLINGS = 8; // A disk that tells so many spellings of one name apart is not asked about every further pair.
-const DELAY_MS = 60_000; // Below feature level 6, only this delay keeps the board from giving the item straight back to this worker.
+const DELAY_MS = 60_000; // The board applies this delay only if it does not know the holder as a worker.
 
 /** Two names with the same folded form may be one name on some disk. */
 const fold = (name: string) => name.normalize("NFKD").toUpperCase().toLowerCase();

@@ -1,4 +1,5 @@
 // The members of a value that its JSON lacks, such as getters: how to find them, and how to put them back on a step's value.
+import { failure } from "./errors.js";
 import type { Answer } from "./types.js";
 
 export type Path = string[];
@@ -56,8 +57,14 @@ export function describeLostGetters(value: unknown, root: string): string | unde
   return undefined;
 }
 
+/** Throws if the value of a write has getters, because the key would silently lack them. */
+export function refuseLostGetters(key: string, value: unknown): void {
+  const lost = describeLostGetters(value, "value");
+  if (lost) throw failure("bad_encoding", `nothing was written to ${key}`, lost);
+}
+
 /** Adds the members to a value. As in the original, they are not enumerable. Reading a lost one calls `onLost`. */
-export function restore(value: unknown, members: Member[], onLost: (path: Path, why: string) => void): unknown {
+export function restore(value: unknown, members: Member[], onLost: (path: Path, why: string) => never): unknown {
   // Only own members are followed, so that a stored path cannot lead to a prototype.
   const follow = (path: Path) => path.reduce((from, name) => (isObject(from) && Object.hasOwn(from, name) ? from[name] : undefined), value);
   for (const member of members) {
@@ -65,10 +72,7 @@ export function restore(value: unknown, members: Member[], onLost: (path: Path, 
     const name = member.at.at(-1);
     if (!isObject(owner) || name === undefined) continue; // A hook may have rewritten the value.
     if ("lost" in member) {
-      addHidden(owner, name, member, () => {
-        onLost(member.at, member.lost);
-        return Object.getPrototypeOf(owner)[name];
-      });
+      addHidden(owner, name, member, () => onLost(member.at, member.lost));
       continue;
     }
     const stored = "same" in member ? follow(member.same) : member.value;

@@ -1,7 +1,7 @@
 // Helps a program that guesses wrongly at the shape of our objects, as with job.data for job.input. Plain JavaScript would silently
-// give it undefined or "[object Object]". The wrappers here make such a guess work, or warn and say what to write instead.
+// give it undefined or "[object Object]". The wrappers here make such a guess work, or throw and say what to write instead.
 import { inspect } from "node:util";
-import { ARRAY_METHODS, withHidden } from "./listing.js";
+import { ARRAY_METHODS, refusing, withHidden } from "./listing.js";
 import type { Session } from "./session.js";
 import type { Entry, Hits, Job } from "./types.js";
 
@@ -44,17 +44,16 @@ const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attach", "write the files into job.outputDir"],
 ]);
 
-/** `complain` parks the item of a strict worker, and otherwise warns. `onHandle` is called when the job reads its lease or its grant. */
-export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => void, onHandle: () => void): Job<never> {
+/** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
+export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => never, onHandle: () => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
     if (name === "lease" || name === "grant") onHandle();
     if (name in job) return Reflect.get(job, name);
     const meant = JOB_MEMBERS.get(name);
     if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");
-    else if (typeof name === "string" && name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
-    else if (JOB_ADVICE.has(name))
-      session.warnSeldom(`job ${String(name)}`, `a job has no member ${String(name)}: ${JOB_ADVICE.get(name)}`);
-    else if (meant) {
+    if (typeof name === "string" && name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
+    if (JOB_ADVICE.has(name)) complain(`a job has no member ${String(name)}: ${JOB_ADVICE.get(name)}`);
+    if (meant) {
       session.warnSeldom(
         `job ${String(name)}`,
         `job.${String(name)} has another name here: write job.${meant}${JOB_ARGUMENTS[meant] ?? ""}`,
@@ -66,35 +65,34 @@ export function guidedJob(job: Job<never>, session: Session, complain: (message:
   return new Proxy<Job<never>>(job, { get });
 }
 
-export function guidedEntry<T>(session: Session, entry: Entry<T>): Entry<T> {
-  const toPrimitive = () => {
-    session.warnSeldom("entry", `get returns an entry with the value and its version: write \`(await board.get("${entry.key}"))?.value\``);
-    return entry.toString();
-  };
-  return withHidden(entry, { [Symbol.toPrimitive]: toPrimitive });
+function refuse(advice: string): never {
+  throw new TypeError(advice);
 }
 
-/** Warns a program that reads `value` of something that has none, such as a promise or a row of the results. */
-export function withoutValue<T extends object>(session: Session, target: T, subject: string, advice: string): T {
-  return withWarning(target, "value", () => session.warnSeldom(subject, advice));
+export function guidedEntry<T>(entry: Entry<T>): Entry<T> {
+  const advice = `get returns an entry with the value and its version: write \`(await board.get("${entry.key}"))?.value\``;
+  return refusing(entry, [Symbol.toPrimitive], advice);
 }
 
-/** Calls `warn` when the member is read. The member stays undefined, so code that only probes for it goes on working. */
-export function withWarning<T extends object>(target: T, name: PropertyKey, warn: () => void): T {
+/** Refuses to give the `value` of something that has none, such as a promise or a row of the results. */
+export function withoutValue<T extends object>(target: T, advice: string): T {
+  return withTrap(target, "value", () => refuse(advice));
+}
+
+/** Calls `onRead` when the member is read, unless the program has set it. */
+export function withTrap<T extends object>(target: T, name: PropertyKey, onRead: () => never): T {
   const set = (value: unknown) => Object.defineProperty(target, name, { value, writable: true, enumerable: true });
-  return withHidden(target, Object.defineProperty({}, name, { get: () => void warn(), set, configurable: true }));
+  return withHidden(target, Object.defineProperty({}, name, { get: onRead, set, configurable: true }));
 }
 
 /**
- * Warns a program that takes the results for an array. Unlike the rows of board.list, they cannot be awaited. If they had a `then`,
- * an async function that returns them, as programs written for 0.5.0 do, would wait for every row.
+ * Stops a program that takes the results for an array. Unlike the rows of board.list, they cannot be awaited. If they had a `then`,
+ * an async function that returns them would wait for every row.
  */
-export function guidedResults<Row>(session: Session, pattern: string, rows: AsyncGenerator<Row>): AsyncGenerator<Row> {
+export function guidedResults<Row>(pattern: string, rows: AsyncGenerator<Row>): AsyncGenerator<Row> {
   const advice = `the results are not an array: write \`const rows = []; for await (const row of board.results("${pattern}")) rows.push(row)\``;
-  for (const name of [Symbol.iterator, 0, "length", "toJSON", ...ARRAY_METHODS]) {
-    if (!(name in rows)) withWarning(rows, name, () => session.warnSeldom("results", advice));
-  }
-  return withHidden(rows, { [inspect.custom]: () => `[${advice}]` });
+  for (const name of [0, "length"]) withTrap(rows, name, () => refuse(advice));
+  return withHidden(refusing(rows, [Symbol.iterator, "toJSON", ...ARRAY_METHODS], advice), { [inspect.custom]: () => `[${advice}]` });
 }
 
 /** Lets the answer of a search stand in for the array of its hits. */

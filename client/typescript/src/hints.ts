@@ -1,7 +1,6 @@
 // Rewrites the hints of refusals. A node's hints name HTTP routes and headers, and the new ones name commands or the calls of this package.
 import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
-import { isUnknownField } from "./older-nodes.js";
 import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
@@ -13,12 +12,17 @@ const HASH_OF_URL = 'createHash("sha256").update(url).digest("hex").slice(0, 32)
 
 export const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
 
+/** A node of 0.6.0 knows every route and field that the methods of this package use, and an older one refuses some as unknown. */
+export function mayBeFromOlderNode(error: unknown): error is RaftboardError {
+  if (!hasCode(error, "bad_request")) return false;
+  return ["path", "method"].includes(error.details.field) || (error.details.message ?? "").endsWith('" is unknown');
+}
+
 /** Throws the error of `set` or `post` again, with a hint that names their options. */
 export function rethrowWithOptions(error: unknown): never {
   if (!(error instanceof RaftboardError)) throw error;
   const { key, field, version, message = "", hint = "" } = error.details;
   const mutate = `to replace the value, write \`await board.mutate(${key ? `"${key}"` : "key"}, (old) => value)\``;
-  if (isUnknownField(error)) throw withHint(error, "leave out that option");
   if (hasCode(error, "conflict") && hint.includes("accept_identical")) {
     const fresh = key?.includes("/")
       ? `get a new key with \`await board.postTo("${key.replace(/\/[^/]*$/, "")}", value)\``

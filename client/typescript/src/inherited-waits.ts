@@ -7,6 +7,7 @@ import { failedWaitOf, Permanent, Suspended } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
 import { Lease } from "./lease.js";
 import type { Session } from "./session.js";
+import { markPermanent } from "./uncaught.js";
 import { hasFiles } from "./uploads.js";
 import { Waits } from "./waits.js";
 
@@ -35,24 +36,37 @@ function create(session: Session): Waits {
     created.end(error);
     void parkAndExit(lease, error);
   };
-  const created = new Waits({
-    lease,
-    obstacle,
-    warn: session.warn,
-    complain: (message) => session.warnSeldom(message, message),
-    onThrow: (error) => {
-      if (!thrown.size) process.on("uncaughtExceptionMonitor", onUncaught);
-      thrown.add(error);
-    },
-    interrupt: (error) =>
-      process.nextTick(() => {
-        throw error;
-      }),
-  });
+  const onThrow = (error: unknown) => {
+    if (!thrown.size) process.on("uncaughtExceptionMonitor", onUncaught);
+    thrown.add(error);
+  };
+  const interrupt = (error: unknown) =>
+    process.nextTick(() => {
+      throw error;
+    });
+  const complain = (message: string): never => {
+    const mistake = new Permanent(message);
+    onThrow(mistake);
+    interrupt(mistake); // The job may catch what it is thrown.
+    throw mistake;
+  };
+  const created = new Waits({ lease, obstacle, warn: session.warn, complain, onThrow, interrupt });
   process.once("exit", (status) => {
-    if (!status && !created.ending) created.warnOfUnreadAnswers();
+    if (!status && !created.ending) failAfterMistake(created);
   });
   return created;
+}
+
+/** An exiting process can send nothing, so it leaves the parking to `raftboard work`. */
+function failAfterMistake(finished: Waits): void {
+  try {
+    finished.checkReturn();
+    finished.checkAnswersRead();
+  } catch (mistake) {
+    console.error(String(mistake));
+    markPermanent();
+    process.exitCode = 1;
+  }
 }
 
 async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {

@@ -3,7 +3,6 @@
 import { inspect } from "node:util";
 import { isTransient } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
-import { RecentRefusal } from "./older-nodes.js";
 import { BEST_EFFORT, type Call, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
@@ -66,11 +65,8 @@ export class Journal {
   }
 
   #add(name: string, amount: number | undefined): void {
-    if (!/^[\w.-]{1,32}$/.test(name)) {
-      const problem = `${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`;
-      if (amount !== undefined) throw new RangeError(problem);
-      // Without an amount, a bad name only warns, because 0.5.0 lets such a job succeed.
-      this.reporter.session.warnSeldom("count", `nothing was counted, because ${problem}`);
+    if (typeof name !== "string" || !/^[\w.-]{1,32}$/.test(name)) {
+      throw new RangeError(`${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`);
     }
     if (amount === undefined) return;
     const total = (this.counts.get(name) ?? 0) + Number(amount);
@@ -85,19 +81,13 @@ export class Journal {
 
   /** Returns the counts for a report. The board never lowers a count that `rising` lists, so reports may arrive in any order. */
   #totals(): Answer {
-    const rising = this.counts.size && !this.reporter.risingRefusal.isRecent ? [...this.counts.keys()] : undefined;
+    const rising = this.counts.size ? [...this.counts.keys()] : undefined;
     return { counts: Object.fromEntries(this.counts), rising };
   }
 
   /** Gives `commit` the totals that the board may lack, if there are any. */
-  async withUnsentTotals(commit: (totals?: Answer) => Promise<Answer>): Promise<Answer> {
-    const additions = this.#additions;
-    try {
-      return await commit(additions > this.#additionsSent ? this.#totals() : undefined);
-    } finally {
-      // If the job has counted more meanwhile, report again. Below feature level 6, the commit may have overwritten the newer totals.
-      if (this.#additions > additions) this.#changed();
-    }
+  withUnsentTotals(commit: (totals?: Answer) => Promise<Answer>): Promise<Answer> {
+    return commit(this.#additions > this.#additionsSent ? this.#totals() : undefined);
   }
 
   close(): void {
@@ -142,7 +132,6 @@ export class Journal {
 export class Reporter {
   /** The journals with unsent changes. The one that has waited longest comes first. */
   readonly due = new Set<Journal>();
-  readonly risingRefusal = new RecentRefusal("risingCounts");
 
   constructor(readonly session: Session) {}
 
@@ -162,8 +151,6 @@ export class Reporter {
       for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
     } catch (error) {
       if (isTransient(error) || call.signal?.aborted) return false;
-      // An older node refuses the member `rising`. Once that refusal is noted, the reports leave the member out.
-      if (reports.some(({ json }) => json.rising) && this.risingRefusal.note(error)) return this.send(call);
       refused(error);
     }
     for (const report of reports) report.delivered();

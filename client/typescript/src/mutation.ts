@@ -1,52 +1,92 @@
-// Runs the function that mutate was given, and points out its usual mistakes.
+// Runs the function that mutate was given, and refuses a result that is most likely an accident, because it would replace good data.
 import { failure, hasCode } from "./errors.js";
+import { isObject } from "./getters.js";
 import { withHint } from "./hints.js";
 import { encode } from "./json.js";
-import type { Session } from "./session.js";
 
 export type Change<T> = (value: T | undefined) => T | Promise<T>;
 
-/** A text that shows whether a value has changed. Unlike encode, this takes every value that the board may hold, such as 1e999. */
-const fingerprint = (value: unknown) => JSON.stringify(value, (_name, part) => (typeof part === "bigint" ? String(part) : part));
+/** Returns what `change` makes of the key's value. `old` is undefined if the key does not exist, and the call has no default. */
+export async function applyChange<T>(key: string, change: Change<T>, old: T | undefined): Promise<T> {
+  if (old === undefined) return createValue(key, change);
+  const before = isObject(old) ? new Before(old) : undefined;
+  const value = defined(key, await change(old));
+  if (!before?.isReplacedByAccident(value, change.length > 0)) return value;
+  const message = `nothing was written, because the function for ${key} returned a part of the value, or what an assignment or a method gave`;
+  const whole = "return the whole value, as in (list) => { list.push(item); return list; }";
+  throw failure("bad_encoding", message, `${whole}; to replace it by something else, write () => value, or use set with ifVersion`);
+}
 
-/** Returns what `change` makes of the key's value. `old` is undefined if the key does not exist. */
-export async function applyChange<T>(session: Session, key: string, change: Change<T>, old: T | undefined): Promise<T> {
-  const example = `await board.mutate("${key}", (n) => n + 1, { default: 0 })`;
-  const missing = `${key} does not exist yet, so your function got undefined: give a first value, as in \`${example}\``;
-  const before = old instanceof Object ? fingerprint(old) : undefined;
+function defined<T>(key: string, value: T): T {
+  if (value !== undefined) return value;
+  const hint = "return the new value, as in (old) => ({ ...old, done: true })";
+  throw failure("bad_encoding", `the function for ${key} returned undefined`, hint);
+}
+
+/** A function that does not expect undefined throws a TypeError, or returns NaN or a text with the word "undefined" in it. */
+async function createValue<T>(key: string, change: Change<T>): Promise<T> {
+  const missing = `${key} does not exist yet, so your function got undefined`;
+  const fix = `give a first value, as in \`await board.mutate("${key}", (n) => n + 1, { default: 0 })\``;
   let value: T;
+  let text: string;
   try {
-    value = await change(old);
+    value = defined(key, await change(undefined));
+    text = encode(value);
   } catch (error) {
-    if (old === undefined && error instanceof TypeError) session.warn(missing);
-    throw error;
+    if (error instanceof TypeError) throw new TypeError(`${error.message} (${missing}: ${fix})`, { cause: error });
+    throw hasCode(error, "bad_encoding") && error.details.message.endsWith("is NaN") ? withHint(error, `${missing}: ${fix}`) : error;
   }
-  if (value === undefined) {
-    throw failure(
-      "bad_encoding",
-      `the function for ${key} returned undefined`,
-      "return the new value, as in (old) => ({ ...old, done: true })",
-    );
-  }
-  if (before !== undefined && typeof value !== "object") checkChangeInPlace(key, before, fingerprint(old), value);
-  if (old !== undefined) return value;
-  // The key is new. A function that did not expect undefined tends to return NaN, or a text with the word "undefined" in it.
-  if (typeof value === "string" && value.includes("undefined")) session.warn(missing);
-  try {
-    encode(value);
-  } catch (error) {
-    throw hasCode(error, "bad_encoding") && error.details.message.endsWith("is NaN") ? withHint(error, missing) : error;
-  }
+  const hasUsedUndefined = change.length > 0 && text.includes("undefined");
+  if (hasUsedUndefined) throw failure("not_found", `nothing was written, because ${missing}`, fix, { key });
   return value;
 }
 
-/** Throws if the function has changed its argument and returned no object. It most likely meant to store the changed argument. */
-function checkChangeInPlace(key: string, before: string, after: string, returned: unknown): void {
-  const characters = (text: string) => [...text].sort().join("");
-  if (characters(after) === characters(before)) return; // It has at most sorted the value, as in (list) => list.sort()[0].
-  const isNewText = typeof returned === "string" && !(before + after).includes(JSON.stringify(returned));
-  if (isNewText) return; // A new string cannot be the accidental result of an assignment or of pop.
-  const message = `the function for ${key} changed the value in place and returned a ${typeof returned}`;
-  const hint = "return the whole value, as in (list) => { list.push(item); return list; }";
-  throw failure("bad_encoding", `${message}, so nothing was written`, hint);
+/** An object or an array, and what it held before a function could change it in place. */
+class Before {
+  readonly #parts: Set<unknown>;
+  readonly #fingerprint: string;
+  readonly #length: number | undefined;
+
+  constructor(private readonly argument: object) {
+    this.#parts = partsOf(argument);
+    this.#fingerprint = fingerprint(argument);
+    this.#length = Array.isArray(argument) ? argument.length : undefined;
+  }
+
+  /** An arrow function without braces returns the value of its expression, as (o) => o.tags = ["x"] returns only the tags. */
+  isReplacedByAccident(returned: unknown, takesArgument: boolean): boolean {
+    if (returned === this.argument) return false;
+    const isChanged = fingerprint(this.argument) !== this.#fingerprint;
+    const wasPart = this.#parts.has(returned);
+    const isPart = partsOf(this.argument).has(returned);
+    if (returned === null) return isChanged;
+    if (typeof returned === "string") return (takesArgument || isChanged) && (wasPart || isPart);
+    // This needs no change, because (o) => o.done = true changes nothing the second time.
+    if (!isObject(returned)) return takesArgument || isChanged;
+    if (isPart && !wasPart) return true;
+    return isChanged && (wasPart || this.#mayBeFromSplice(returned));
+  }
+
+  /** The method splice returns the elements that it has removed. */
+  #mayBeFromSplice(returned: object): boolean {
+    if (!Array.isArray(returned)) return false;
+    if (!Array.isArray(this.argument) || !returned.length) return true;
+    const kept = new Set(this.argument);
+    const areAllRemoved = returned.every((element) => this.#parts.has(element) && !kept.has(element));
+    return areAllRemoved || this.argument.length + returned.length === this.#length;
+  }
+}
+
+/** The value, and everything inside it. */
+function partsOf(value: object): Set<unknown> {
+  const parts = new Set<unknown>([value]);
+  for (const part of parts) if (isObject(part)) for (const inner of Object.values(part)) parts.add(inner);
+  return parts;
+}
+
+/** A text that shows whether a value has changed. Sorting is no change, because (list) => list.sort().slice(0, 3) is correct. */
+function fingerprint(value: unknown): string {
+  if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : String(value);
+  if (Array.isArray(value)) return `[${value.map(fingerprint).sort()}]`;
+  return `{${Object.entries(value).map(([name, inner]) => `${JSON.stringify(name)}:${fingerprint(inner)}`)}}`;
 }

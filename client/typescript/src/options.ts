@@ -1,11 +1,10 @@
-// Warns of options that a call does not have. Plain JavaScript has no compiler that would find them.
-import type { Session } from "./session.js";
+// Refuses options that a call does not have. Plain JavaScript has no compiler that would find them.
 
 const PROVENANCE = ["summary", "source", "cites"];
 const WRITE = [...PROVENANCE, "lease", "signal", "idempotencyKey"];
 const ITEM = ["priority", "delayMs", "needs", "after", "assignee", "attachments"];
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
-const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs", "rideOutMs", "backOffAlone"];
+const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
 
 export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
 
@@ -21,7 +20,7 @@ const OPTIONS = {
   delete: ["ifVersion", "lease", "signal", "idempotencyKey"],
   deleteAll: ["signal"],
   addNamespace: ["signal"],
-  upload: ["signal"],
+  upload: ["hidden", "signal"],
   download: ["signal"],
   set: ["ifVersion", ...WRITE],
   append: ["unique", ...WRITE],
@@ -35,7 +34,7 @@ const OPTIONS = {
   postAll: ["child", "waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
   results: ["waitMs", "signal"],
-  work: ["strict", "concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "signal", "drainTimeoutMs", "handleSignals"],
+  work: ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"],
   waitFor: ["timeoutMs", "partial"],
   answer: ["signal", "idempotencyKey"],
   addTrigger: ["post", "cron", "tz", "everyMs", "value", "paused", "on", "event", "existing", "maxDepth", "stalledForMs", "signal"],
@@ -84,6 +83,8 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
     "a worker does not stop after a number of items, so count in your function, and then abort the controller of the option signal",
   ],
   [/^work$/, ["batch", "batchsize", "size"], "this package has no batches, so post a list as one item, or use `raftboard work --batch`"],
+  [/^work$/, ["rideout", "backoffalone"], "to outlast an outage, pass retryForMs instead, as in { retryForMs: 30 * 60_000 }"],
+  [/^work$/, ["strict"], "every worker parks an item whose job misuses a step or a wait, so leave it out"],
   [/^work$/, ["backoff"], "pauses double from 1 s, unless retryAfterMs fixes them"],
   [
     /post|^work$/,
@@ -119,36 +120,23 @@ const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
 const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
 
-/**
- * Throws if an option is unknown, for a call that must not ignore one such as dryRun or timeout.
- * The methods that earlier releases already had use checkOptions, which only warns, so that existing programs keep working.
- */
-export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
-  const problems: string[] = [];
-  checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options, "");
-  if (problems.length) throw new TypeError(`nothing was done, because ${problems.join("; ")}`);
-}
+/** The examples of 0.6.0 pass `strict: true`, which asks for what every worker does. */
+const isHarmless = (call: string, name: string, value: unknown) => call === "work" && name === "strict" && value === true;
 
-export function checkOptions(
-  session: Pick<Session, "warnSeldom">,
-  call: keyof typeof OPTIONS,
-  options: unknown,
-  effect = " (the call goes on without it)",
-): void {
+/** Throws if an option is unknown, because the call would otherwise do something else than its caller has asked. */
+export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const known = OPTIONS[call];
   if (options !== undefined && typeof options !== "object") {
     const fix = adviceFor(call, String(options)) ?? `its options are an object with any of ${known.join(", ")}`;
-    session.warnSeldom(`options ${call}`, `${call} takes no ${typeof options} in the place of its options: ${fix}`);
-    return;
+    throw new TypeError(`nothing was done, because ${call} takes no ${typeof options} in the place of its options: ${fix}`);
   }
   const namesByFix = new Map<string, string[]>();
   for (const [name, value] of Object.entries(options ?? {})) {
-    if (value === undefined || known.includes(name)) continue;
+    if (value === undefined || known.includes(name) || isHarmless(call, name, value)) continue;
     const meant = known.find((option) => stem(option) === stem(name) || SYNONYMS[option]?.includes(stem(name)));
     const fix = meant ? `write ${meant}` : (adviceFor(call, name) ?? `it takes ${known.join(", ")}`);
     namesByFix.set(fix, [...(namesByFix.get(fix) ?? []), name]);
   }
-  for (const [fix, names] of namesByFix) {
-    session.warnSeldom(`option ${call} ${names}`, `${call} has no option ${names.join(" or ")}: ${fix}${effect}`);
-  }
+  const problems = Array.from(namesByFix, ([fix, names]) => `${call} has no option ${names.join(" or ")}: ${fix}`);
+  if (problems.length) throw new TypeError(`nothing was done, because ${problems.join("; ")}`);
 }

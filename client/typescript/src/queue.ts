@@ -1,7 +1,6 @@
 // Tells when a queue has ended, and reads its results.
 import { failure } from "./errors.js";
 import { withoutValue } from "./guesses.js";
-import { lacks } from "./older-nodes.js";
 import type { Call, Session } from "./session.js";
 import { now, pause } from "./time.js";
 import type { Answer } from "./types.js";
@@ -12,10 +11,7 @@ import type { Answer } from "./types.js";
  * when it began. So it passes 0 for `postedBefore` at first, and after that `feeders.posted_before` of the last answer.
  */
 export async function countQueue(session: Session, pattern: string, postedBefore: number, call: Call): Promise<Answer> {
-  const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders: postedBefore } }).catch((error) => {
-    if (!lacks("feeders", error)) throw error;
-    return session.send("GET", "queue", { ...call, query: { pattern } });
-  });
+  const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders: postedBefore } });
   if (queue.owed) session.warnSeldom("owed", `triggers have yet to post ${queue.owed} of ${pattern}: if the board is full, purge it`);
   const { ready, delayed, blocked, held } = queue.counts;
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
@@ -63,7 +59,7 @@ export async function* readResults<Row>(session: Session, pattern: string, { wai
     }
     for (const row of page.results) {
       for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
-      yield withoutValue(session, row, "row", "a row of the results has no member value: write row.result, or row.input");
+      yield withoutValue(row, "a row of the results has no member value: write row.result, or row.input");
     }
     after = page.next;
   } while (after);

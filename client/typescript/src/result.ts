@@ -1,7 +1,6 @@
 // Waits for the result of one item.
 import { hasCode, RaftboardError } from "./errors.js";
 import { exampleWorker, withHint } from "./hints.js";
-import { lacks, needsUpgrade } from "./older-nodes.js";
 import type { Call, Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
@@ -43,7 +42,6 @@ export async function awaitResult<T>(session: Session, { key, rev }: Answer, dea
 function explained(error: unknown, key: string): unknown {
   if (!(error instanceof RaftboardError)) return error;
   const { field } = error.details;
-  if (lacks("result", error)) return needsUpgrade("result", { key });
   if (["timeout", "unavailable"].includes(error.code)) {
     return new RaftboardError({ ...error.details, key, hint: `the item stays, and \`await board.result("${key}")\` goes on waiting` });
   }

@@ -10,13 +10,12 @@ const after = (ms: number) => `in ${ms / 1000} s, at ${new Date(Date.now() + ms)
 
 export const pauseAfter = (attempt: number) => Math.min(500 * 2 ** attempt, 300_000);
 
-export function checkRetryFor({ retryForMs = 0, maxAttempts, rideOutMs, retryAfterMs }: WorkOptions): void {
+export function checkRetryFor({ retryForMs = 0, maxAttempts, retryAfterMs }: WorkOptions): void {
   if (!Number.isInteger(retryForMs) || retryForMs < 0 || retryForMs > DAY_MS) {
     throw new RangeError(`retryForMs must be a whole number from 0 to ${DAY_MS}, a day, as in retryForMs: 30 * 60_000`);
   }
   if (!retryForMs) return;
   if (maxAttempts === 1) throw new RangeError("retryForMs tries a failed item again, which maxAttempts: 1 forbids: leave out maxAttempts");
-  if (rideOutMs !== undefined) throw new RangeError("retryForMs already waits out an outage: leave out rideOutMs");
   if (retryAfterMs !== undefined) throw new RangeError("under retryForMs the board chooses the pauses: leave out retryAfterMs");
 }
 
@@ -45,7 +44,9 @@ export async function warnOfRideOut(session: Session, pattern: string): Promise<
   const { retry_waits: waits = [] } = await session.send("GET", "workers", { ...BEST_EFFORT, query: { pattern } });
   for (const wait of waits.filter((wait: Answer) => wait.rides_out)) {
     const what = `the ride-out holds back ${wait.pattern} (${wait.items} in all)`;
-    session.warn(`${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to end it now, start a worker with rideOutMs: 0`);
+    session.warn(
+      `${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to choose how long items are retried, pass retryForMs`,
+    );
   }
 }
 

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
-import { withCommandsForRoom, withDeclaration, withValidKey } from "./hints.js";
+import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withValidKey } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
@@ -22,6 +22,7 @@ const MAX_BODY_BYTES = 4 << 20;
 const MAX_IN_FLIGHT = 64;
 const SLOWEST_BYTES_PER_MS = 20;
 const TOO_MANY_REQUESTS = 429;
+const NEEDS_NEWER_NODES = "this client needs nodes of 0.6.0 or later: check their versions with `raftboard status`, and upgrade them";
 /** After these refusals, another node may do better. */
 const WORTH_ANOTHER_NODE = ["unavailable", "read_timeout", "slow_reader"];
 /** A node gives these refusals without looking up the idempotency key, so they do not show whether an earlier try was applied. */
@@ -38,6 +39,8 @@ export interface Call extends RequestOptions {
   persists?: () => boolean;
   /** A refusal with a text for the model counts as an answer. */
   forModel?: boolean;
+  /** The user has chosen the route and its fields. */
+  isAnyRoute?: boolean;
 }
 
 export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
@@ -194,6 +197,7 @@ export class Session {
     try {
       return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#inFlight.take(run));
     } catch (error) {
+      if (!call.isAnyRoute && mayBeFromOlderNode(error)) throw withHint(error, NEEDS_NEWER_NODES);
       if (hasCode(error, "bad_key")) throw withValidKey(error, method, path, call.body as Answer);
       if (path.startsWith("/")) throw error; // The hints below name this client's board, and such a path may be about another.
       if (hasCode(error, "limit_board_bytes", "limit_attachments")) throw withCommandsForRoom(error, this.board);

@@ -3,12 +3,11 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
-import { failure, hasCode, isTransient, Permanent, StopWork, unstorable } from "./errors.js";
+import { failure, hasCode, Permanent, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
 import type { Lease } from "./lease.js";
-import { lacks, needsUpgrade } from "./older-nodes.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -52,13 +51,12 @@ export class Steps {
   readonly #classes = new Map<Answer, string>();
   #closed = false;
   #stopped = false;
-  #toldOfRepeat = false;
 
-  /** Only a strict worker gives `park`, which ends the attempt even if the job catches the error. */
+  /** `park` ends the attempt even if the job catches the error. */
   constructor(
     private readonly lease: Lease,
     private readonly journal: Journal,
-    private readonly park?: (reason: Permanent) => void,
+    private readonly park: (reason: Permanent) => void,
   ) {}
 
   /** Lets running steps finish, but no other begin. */
@@ -87,26 +85,25 @@ export class Steps {
     try {
       if (use.running > 1) use.forgetting ??= this.#forget(name, use);
       if (use.forgetting) await use.forgetting;
-      else if (use.returned) await this.#noteRepeat(name);
+      else if (use.returned)
+        this.complain(`the step ${name} has already run in this attempt, so it would get its first result: ${OWN_NAME}`);
       const { value, members } = await this.#obtain(name, use, () => currentStep.run(name, fn, ...args));
       use.returned = true;
       if (members === "too_large") {
         this.complain(`the getters in the result of the step "${name}" are too large to store as JSON: ${PLAIN_DATA}`);
-        return value;
       }
-      return restore(value, members, (path, why) => {
-        this.complain(`the job reads ${spell("value", path)} of the step "${name}", which JSON cannot keep (${why}): ${PLAIN_DATA}`);
-      });
+      return restore(value, members, (path, why) =>
+        this.complain(`the job reads ${spell("value", path)} of the step "${name}", which JSON cannot keep (${why}): ${PLAIN_DATA}`),
+      );
     } finally {
       use.running--;
       this.running--;
     }
   }
 
-  /** Parks the item if the worker is strict, and otherwise warns once. */
-  complain(message: string): void {
-    if (this.park) throw this.#parkIfStrict(new Permanent(message));
-    this.warnOnce(message);
+  /** Parks the item for a mistake of its job. */
+  complain(message: string): never {
+    throw this.#parkIfPermanent(new Permanent(message));
   }
 
   /** A step's value loses its methods in JSON. If the job has failed by calling one of them, this explains the error. */
@@ -116,14 +113,12 @@ export class Steps {
     const owner = [...this.#classes].find(([prototype]) => method in prototype)?.[1];
     if (!owner) return error;
     const message = `${error.message}, and JSON does not keep the methods of ${owner}: ${PLAIN_DATA}`;
-    if (this.park) return new Permanent(message, { cause: error });
-    this.warnOnce(message);
-    return error;
+    return new Permanent(message, { cause: error });
   }
 
-  /** Lets a strict worker park the item for a permanent error, and returns the error. */
-  #parkIfStrict(error: unknown): unknown {
-    if (this.park && error instanceof Permanent) {
+  /** Returns the error that it was given. */
+  #parkIfPermanent(error: unknown): unknown {
+    if (error instanceof Permanent) {
       this.close();
       this.park(error);
     }
@@ -131,9 +126,8 @@ export class Steps {
   }
 
   warnOnce(message: string): void {
-    const kind = message.replace(/\[\d+\]/g, "[]"); // The elements of a long list share one warning.
-    if (this.#warned.has(kind)) return;
-    this.#warned.add(kind);
+    if (this.#warned.has(message)) return;
+    this.#warned.add(message);
     this.journal.log(`warning: ${message}`);
     this.lease.session.warn(`${this.lease.grant.key}: ${message}`);
   }
@@ -148,7 +142,7 @@ export class Steps {
     const found = await (this.#isKnownNew(use) ? undefined : this.#lookUp(name));
     this.#checkOpen(name);
     if (found && !use.forgetting) {
-      if (!use.returned) this.journal.log(`the step ${name} has run before, so its stored result is used`);
+      this.journal.log(`the step ${name} has run before, so its stored result is used`);
       return found;
     }
     const result = (await fn()) ?? null;
@@ -161,7 +155,7 @@ export class Steps {
       use.storing = storing.catch(() => {});
       return await storing;
     } catch (error) {
-      throw this.#parkIfStrict(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
+      throw this.#parkIfPermanent(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
     }
   }
 
@@ -177,7 +171,7 @@ export class Steps {
     let after: string | undefined;
     do {
       const call = { query: { name: [name, nameOfMembers(name)], after }, signal: this.lease.job.signal };
-      const page = await this.lease.send("GET", "steps", call).catch(stopWithoutSteps);
+      const page = await this.lease.send("GET", "steps", call);
       for (const step of page.steps) values.set(step.name, step.value);
       after = page.next;
     } while (after);
@@ -191,7 +185,8 @@ export class Steps {
     const steps: Answer[] = [{ name, value: capture.encoded }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
-      const answer = await this.journal.withUnsentTotals((totals) => this.#commit(steps, totals));
+      // The job's counts go in the same commit, so that no crash keeps a result and loses its cost.
+      const answer = await this.journal.withUnsentTotals((totals) => this.lease.send("POST", "steps", { body: { steps, ...totals } }));
       if (!answer.replayed) this.#confirmedAt = now();
       return { value: capture.value, members };
     } catch (error) {
@@ -200,42 +195,9 @@ export class Steps {
     }
   }
 
-  /**
-   * Stores steps with the job's counts, so that no crash keeps a result and loses its cost. `totals.rising` lists the counts that the
-   * board must never lower. An older node refuses that member, so it gets the counts first, in a request of their own.
-   */
-  async #commit(steps: Answer[], totals?: Answer): Promise<Answer> {
-    if (totals?.rising) {
-      try {
-        return await this.lease.send("POST", "steps", { body: { steps, ...totals } });
-      } catch (error) {
-        if (!this.journal.reporter.risingRefusal.note(error)) throw error;
-      }
-    }
-    if (totals) {
-      await this.lease.send("POST", "report", { body: { counts: totals.counts } }).catch((error) => {
-        if (isTransient(error)) throw error; // If the counts are refused, the step is still stored. The next regular report warns.
-      });
-    }
-    return this.lease.send("POST", "steps", { body: { steps } });
-  }
-
   async #forget(name: string, use: Use): Promise<void> {
     this.warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
     await use.storing;
-    await this.lease.send("POST", "steps", { body: { forget: [name, nameOfMembers(name)] } }).catch(stopWithoutSteps);
+    await this.lease.send("POST", "steps", { body: { forget: [name, nameOfMembers(name)] } });
   }
-
-  async #noteRepeat(name: string): Promise<void> {
-    this.complain(`the step ${name} has already run in this attempt, and that name gives only its first result: ${OWN_NAME}`);
-    if (this.#toldOfRepeat) return;
-    this.#toldOfRepeat = true;
-    await this.lease.send("POST", "steps", { body: { repeated: name } }).catch((error) => {
-      if (!lacks("repeatedSteps", error)) throw error;
-    });
-  }
-}
-
-function stopWithoutSteps(error: unknown): never {
-  throw lacks("steps", error) ? new StopWork(needsUpgrade("steps").details) : error;
 }

@@ -190,10 +190,7 @@ export interface ResultOptions {
   signal?: AbortSignal;
 }
 
-export interface Posted extends Pick<http.Answers["postItems"], "posted" | "existing" | "different"> {
-  /** How many of the existing items have another value on the board. */
-  different: number;
-}
+export interface Posted extends Pick<http.Answers["postItems"], "posted" | "existing" | "different"> {}
 
 type ResultMember = "key" | "input" | "result" | "attempts" | "worker" | "result_ref" | "attachments" | "sums";
 type ResultCaveat = "result_gone" | "result_withheld" | "input_warnings" | "repeated_step" | "result_warnings";
@@ -259,30 +256,32 @@ export interface Job<Input = unknown> {
   count(name: string, amount: number | undefined): void;
 }
 
-export interface WorkOptions {
+export interface HiddenOption {
   /**
-   * Parks an item whose job repeats a step's name, does not await a step, or relies on what JSON cannot keep. Otherwise the worker warns.
+   * What happens to the files and directories below a directory whose names begin with a dot. By default they are refused,
+   * because they often hold secrets. The litter of Finder and Explorer is always skipped.
    */
+  hidden?: "include" | "skip";
+}
+
+export interface WorkOptions extends HiddenOption {
+  /** @deprecated `true` does nothing, and `false` is refused. */
   strict?: boolean;
   concurrency?: number;
   /** How long a lease lives after each renewal. The default is the namespace's. */
   ttlMs?: number;
   /** Returns when no item is left. It throws the code "stuck" if only parked items, or items that depend on them, are left. */
   untilEmpty?: boolean;
-  /** Parks an item after so many attempts. The default is the namespace's limit, or else 3. With 0 the worker sets none. */
+  /** Parks an item after so many attempts. The default is the namespace's limit, or else 3. With 0, only the namespace's limit applies. */
   maxAttempts?: number;
   /**
    * Tries a failed item again after pauses that double from 1 s to 5 min, and parks it once it has used its attempts and its pauses add
-   * up to this time, at most a day. It needs feature level 6, and excludes `maxAttempts: 1`, `retryAfterMs` and `rideOutMs`.
+   * up to this time, at most a day. It excludes `maxAttempts: 1` and `retryAfterMs`.
    */
   retryForMs?: number;
   /** The delay after a failure. By default it doubles with each attempt, from 1 s to 5 min. */
   retryAfterMs?: number;
   timeLimitMs?: number;
-  /** While all workers fail, as in an outage, the board holds back each item's last attempt. This ride-out lasts at most this long. */
-  rideOutMs?: number;
-  /** Keeps backing off after the ride-out, until a job succeeds, even if no other worker does better. */
-  backOffAlone?: boolean;
   /** Drains the worker: running jobs finish, and no new one starts. */
   signal?: AbortSignal;
   /** How long jobs may run on after a stop. Then their items go back without using an attempt. By default there is no limit. */

@@ -1,8 +1,5 @@
 // Notices the steps and waits that a job leaves behind, and keeps their errors from ending the process.
 
-/** `justBegun` means that the job has neither waited for anything since the call, nor handed the step to a Promise.race. */
-type Pending = { name: string; justBegun: boolean };
-
 /** The errors whose unhandled rejection must not end the process, each with the function to call instead. */
 const excused = new WeakMap<object, (() => void) | undefined>();
 
@@ -33,39 +30,27 @@ export class WatchedPromise<T> extends Promise<T> {
 /** Tracks the running steps of one job, to tell whether the job has returned without awaiting one. */
 export class PendingSteps {
   jobEnded = false;
-  readonly #pending = new Set<Pending>();
+  readonly #names = new Map<Promise<unknown>, string>();
 
   watch(name: string, step: Promise<unknown>): void {
-    const call = { name, justBegun: true };
-    this.#pending.add(call);
+    this.#names.set(step, name);
     step.then(
-      () => this.#pending.delete(call),
+      () => this.#names.delete(step),
       (error) => {
-        this.#pending.delete(call);
+        this.#names.delete(step);
         if (this.jobEnded) excuse(error);
       },
     );
-    queueMicrotask(() => process.nextTick(() => (call.justBegun = false))); // This runs after all promises that are ready.
-    // A job that races the step against a passed deadline also returns at once, which is no mistake. To notice such a race,
-    // the step gets a `then` of its own: Promise.race calls it, and `await` does not.
-    const noticingThen: typeof step.then = (onValue, onError) => {
-      call.justBegun = false;
-      return Promise.prototype.then.call(step, onValue, onError) as Promise<never>;
-    };
-    // biome-ignore lint/suspicious/noThenProperty: the object is a promise.
-    Object.defineProperty(step, "then", { value: noticingThen, writable: true, configurable: true });
   }
 
-  /** Describes a step that still runs. Unless the mistake is `certain`, that step may have lost a race. */
-  leftBehind(): { message: string; certain: boolean } | undefined {
-    const calls = [...this.#pending];
-    const call = calls.find((one) => one.justBegun) ?? calls[0];
-    if (!call) return undefined;
+  /** Describes a step that still runs. A step that has lost a race counts too, because it cannot be told from a missing `await`. */
+  leftBehind(): string | undefined {
+    const [name] = this.#names.values();
+    if (name === undefined) return undefined;
     const fix =
-      "await it, and replace list.forEach(async …) by await Promise.all(list.map(async …)); " +
-      "after Promise.race or Promise.any, await Promise.allSettled of the others";
-    const exception = call.justBegun ? "" : "unless it has lost a Promise.race, ";
-    return { message: `the job returned while its step ${call.name} was still running: ${exception}${fix}`, certain: call.justBegun };
+      "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), " +
+      "and put a Promise.race or Promise.any inside one step";
+    return `the job returned while its step ${name} was still running: ${fix}`;
   }
 }
 

@@ -9,17 +9,26 @@ import { Permanent } from "./errors.js";
 
 const MARKER = "died-of-permanent"; // As in cmd/raftboard/internal/job/stepdir.go.
 
+function jobDirectory(): string | undefined {
+  const directory = dirname(setting("IN") ?? "");
+  return basename(directory).startsWith("raftboard-files-") ? directory : undefined;
+}
+
+/** Makes the failure of this process park the item, if the process runs in a job. */
+export function markPermanent(): void {
+  const directory = jobDirectory();
+  try {
+    if (directory) writeFileSync(join(directory, MARKER), "");
+  } catch {
+    // Without the file, the item only uses its other attempts before it is parked.
+  }
+}
+
 /** Watches for uncaught errors if this process runs in a job. A program that has its own handler for them does not die, and is left alone. */
 export function markUncaughtPermanent(): void {
-  const jobDirectory = dirname(setting("IN") ?? "");
-  if (!basename(jobDirectory).startsWith("raftboard-files-") || !isMainThread) return;
+  if (!jobDirectory() || !isMainThread) return;
   process.on("uncaughtExceptionMonitor", (error) => {
     const hasHandler = process.listenerCount("uncaughtException") > 0;
-    if (!(error instanceof Permanent) || hasHandler) return;
-    try {
-      writeFileSync(join(jobDirectory, MARKER), "");
-    } catch {
-      // Without the file, the item only uses its other attempts before it is parked.
-    }
+    if (error instanceof Permanent && !hasHandler) markPermanent();
   });
 }

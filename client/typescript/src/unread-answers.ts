@@ -17,10 +17,11 @@ export class UnreadAnswers {
     }
   }
 
-  warnings(): string[] {
+  /** Describes the first "no" that the job has not read, if there is one. */
+  mistake(): string | undefined {
     const fix = "the results of a wait are an object, which is always true, so test results[key] === true";
-    const unread = [...this.#declined].filter((key) => !this.#read.has(key));
-    return unread.map((key) => `the answer to ${key} was false, and the job has never read it: ${fix}`);
+    const key = [...this.#declined].find((declined) => !this.#read.has(declined));
+    return key && `the answer to ${key} was false, and the job has never read it: ${fix}`;
   }
 }
 

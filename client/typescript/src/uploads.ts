@@ -2,11 +2,12 @@
 import { createHash } from "node:crypto";
 import { existsSync, type Stats } from "node:fs";
 import { lstat, open, readdir, realpath, stat } from "node:fs/promises";
-import { basename, join, resolve, sep } from "node:path";
+import { basename, join, relative, resolve, sep } from "node:path";
 import { failure, hasCode, Permanent } from "./errors.js";
 import { PIECE_BYTES, STORE_WAIT_MS } from "./files.js";
+import { isHidden, isLitter, refusalOfHidden } from "./hidden-files.js";
 import type { Call } from "./session.js";
-import type { Answer, Attachment } from "./types.js";
+import type { Answer, Attachment, HiddenOption } from "./types.js";
 
 const MAX_FILES = 1000;
 const STARTS = 3; // How often a file's upload may begin, if the node has forgotten the earlier pieces.
@@ -15,55 +16,85 @@ type LocalFile = { name: string; path: string; stats: Stats };
 type SendPiece = (call: Call) => Promise<Answer>;
 
 /** A file gets its base name, and a directory's files stand below its name. */
-export async function uploadPaths(send: SendPiece, paths: readonly string[]): Promise<Attachment[]> {
-  const found: LocalFile[] = [];
+export async function uploadPaths(send: SendPiece, paths: readonly string[], options: HiddenOption): Promise<Attachment[]> {
+  const search = new FileSearch(options);
   for (const path of paths) {
-    const root = await realpath(path);
-    const before = found.length;
-    await find(found, root, root, basename(resolve(path)));
-    if (found.length === before) throw failure("bad_request", `the directory ${path} has no files`, "leave it out");
+    const before = search.count;
+    await search.add(path, basename(resolve(path)));
+    if (search.count === before) throw failure("bad_request", `the directory ${path} has no files to attach`, "leave it out");
   }
-  return uploadAll(send, found);
+  return uploadAll(send, search.files());
 }
 
 /** Uploads a job's output directory. If the board can never take its files, another run cannot help, so the error parks the item. */
-export async function uploadOutputs(send: SendPiece, directory: string): Promise<Attachment[]> {
+export async function uploadOutputs(send: SendPiece, directory: string, options: HiddenOption): Promise<Attachment[]> {
   if (!existsSync(directory)) return []; // The job has removed it.
   try {
-    const found: LocalFile[] = [];
-    const root = await realpath(directory);
-    await find(found, root, root, "");
-    return await uploadAll(send, found);
+    const search = new FileSearch(options);
+    await search.add(directory, "");
+    return await uploadAll(send, search.files());
   } catch (cause) {
-    if (!hasCode(cause, "too_large", "bad_request", "bad_path", "not_active")) throw cause;
+    // The caller words the refusal of hidden files, because it keeps the directory.
+    if (!hasCode(cause, "too_large", "bad_request", "bad_path") || cause.details.field === "hidden") throw cause;
     throw new Permanent(`the files in job.outputDir cannot be stored: ${cause.message}`, { cause });
   }
 }
 
 export async function hasFiles(directory: string | undefined): Promise<boolean> {
   if (!directory || !existsSync(directory)) return false;
-  return (await readdir(directory, { recursive: true, withFileTypes: true })).some((entry) => !entry.isDirectory());
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+  return entries.some((entry) => !entry.isDirectory() && !isLitter(entry.name));
 }
 
-/** Adds the file at `path`, or all files below it, to `found` under `name`. A link must lead to a file within `root`. */
-async function find(found: LocalFile[], root: string, path: string, name: string): Promise<void> {
-  if ((await lstat(path)).isDirectory()) {
-    for (const child of (await readdir(path)).sort()) await find(found, root, join(path, child), name ? `${name}/${child}` : child);
-    return;
+/** Finds all the files of an upload before any is sent. */
+class FileSearch {
+  readonly #found: LocalFile[] = [];
+  /** The hidden files and directories, if the caller has not said what happens to them. */
+  readonly #refused: string[] = [];
+
+  constructor(private readonly options: HiddenOption) {}
+
+  get count(): number {
+    return this.#found.length + this.#refused.length;
   }
-  const target = await realpath(path).catch(() => "");
-  const isInside = target === root || target.startsWith(root + sep);
-  const stats = isInside ? await stat(target) : undefined;
-  if (!stats?.isFile()) {
-    throw failure(
-      "bad_request",
-      `${name} is neither a file nor a link to a file in its directory`,
-      "remove it, or put a copy in its place",
-    );
+
+  files(): LocalFile[] {
+    if (this.#refused.length) throw refusalOfHidden(this.#refused);
+    return this.#found;
   }
-  if (found.some((other) => other.name === name)) throw failure("bad_request", `two files are named ${name}`, "upload their directories");
-  if (found.length === MAX_FILES) throw failure("too_large", `there are more than ${MAX_FILES} files`, "put them into an archive");
-  found.push({ name, path: target, stats });
+
+  /** Adds the file at `path`, or all files below it, under `name`. The caller has named this path, so it may be hidden itself. */
+  async add(path: string, name: string): Promise<void> {
+    const root = await realpath(path);
+    await this.#visit(root, root, name);
+  }
+
+  async #visit(root: string, path: string, name: string): Promise<void> {
+    const isDirectory = (await lstat(path)).isDirectory();
+    const target = await realpath(path).catch(() => "");
+    const isInside = target === root || target.startsWith(root + sep);
+    // A link with a plain name can lead to a hidden file.
+    const segments = [path, isInside ? target : root].flatMap((one) => relative(root, one).split(sep));
+    if (segments.some(isHidden) && this.options.hidden !== "include") {
+      if (!this.options.hidden && (!isDirectory || (await hasFiles(path)))) this.#refused.push(name);
+      return;
+    }
+    if (!isDirectory) return this.#addFile(name, target, isInside ? await stat(target) : undefined);
+    for (const child of (await readdir(path)).sort()) {
+      if (!isLitter(child)) await this.#visit(root, join(path, child), name ? `${name}/${child}` : child);
+    }
+  }
+
+  #addFile(name: string, path: string, stats: Stats | undefined): void {
+    if (!stats?.isFile()) {
+      const message = `${name} is neither a file nor a link to a file in its directory`;
+      throw failure("bad_request", message, "remove it, or put a copy in its place");
+    }
+    const isTaken = this.#found.some((other) => other.name === name);
+    if (isTaken) throw failure("bad_request", `two files are named ${name}`, "upload their directories");
+    if (this.#found.length === MAX_FILES) throw failure("too_large", `there are more than ${MAX_FILES} files`, "put them into an archive");
+    this.#found.push({ name, path, stats });
+  }
 }
 
 async function uploadAll(send: SendPiece, files: LocalFile[]): Promise<Attachment[]> {
@@ -93,8 +124,7 @@ async function upload(send: SendPiece, file: LocalFile, startsLeft: number): Pro
   }
   // Windows has no executable bit, so the first bytes decide there. Otherwise a script would not run on a worker with Linux.
   const isProgram = process.platform === "win32" ? firstBytes?.startsWith("#!") || firstBytes === "\x7fELF" : stats.mode & 0o100;
-  const isExecutable = answer.takes_executable && isProgram;
-  return isExecutable ? { ...answer.attachment, executable: true } : answer.attachment;
+  return isProgram ? { ...answer.attachment, executable: true } : answer.attachment;
 }
 
 /** An empty file has one empty piece. */

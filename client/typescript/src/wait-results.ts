@@ -2,7 +2,7 @@
 import { matcher } from "./backlog.js";
 import { Permanent } from "./errors.js";
 import { isObject } from "./getters.js";
-import { withWarning } from "./guesses.js";
+import { withTrap } from "./guesses.js";
 import type { Lease } from "./lease.js";
 import { ARRAY_METHODS, refusing, withHidden } from "./listing.js";
 import type { Answer, Marks, WaitResults, WaitRow } from "./types.js";
@@ -39,7 +39,7 @@ export function describeMark(key: string, mark: Marks): string {
 }
 
 /** Builds what waitFor returns. It calls `complain` if the job takes the results for an array, a Map, or the one result that they hold. */
-export function asResults(rows: WaitRow[], complain: (message: string) => void): WaitResults {
+export function asResults(rows: WaitRow[], complain: (message: string) => never): WaitResults {
   const done = rows.filter((row) => row.status === "done");
   const results = Object.fromEntries(done.map((row) => [row.key, row.result ?? null]));
   const beside = { rows, failed: rows.filter((row) => row.status !== "done") };
@@ -47,7 +47,7 @@ export function asResults(rows: WaitRow[], complain: (message: string) => void):
   if (clash) throw new Permanent(`the results of a wait have a member ${clash} of their own: post the item ${clash} under another key`);
 
   const guard = (name: string, advice: string) => {
-    if (!(name in results) && !PROBED.includes(name)) withWarning(results, name, () => complain(advice));
+    if (!(name in results) && !PROBED.includes(name)) withTrap(results, name, () => complain(advice));
   };
   const whole = withHidden(results, beside);
   const only = done.length === 1 ? done[0]?.result : undefined;

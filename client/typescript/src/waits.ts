@@ -1,11 +1,10 @@
 // The waits and sleeps of one attempt. If a wait is not over yet, the board suspends the item, and the wait throws Suspended to end
 // the job. The job later runs again from the top, and the same wait then returns at once.
 import { setImmediate } from "node:timers/promises";
-import { failedWaits, failure, hasCode, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
+import { failedWaits, failure, hasCode, Permanent, Suspended, WaitFailed } from "./errors.js";
 import { Gate } from "./gate.js";
 import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
-import { lacks, needsUpgrade } from "./older-nodes.js";
 import { currentStep } from "./steps.js";
 import { Semaphore } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
@@ -29,8 +28,8 @@ export interface WaitHost {
   /** Says why the job must not wait now, and what to change. */
   obstacle(): Promise<string | undefined>;
   warn(message: string): void;
-  /** Like `warn`, but a strict worker parks the item. */
-  complain(message: string): void;
+  /** Parks the item, even if the job catches the error that this throws. */
+  complain(message: string): never;
   /** Gets each error of a wait before the job does. */
   onThrow(error: unknown): void;
   /** Ends the job with an error that it has not thrown itself. */
@@ -66,8 +65,9 @@ export class Waits {
   }
 
   /** Call it once the job's result is encoded, because an answer that the job returns counts as read. */
-  warnOfUnreadAnswers(): void {
-    for (const warning of this.#unread.warnings()) this.host.warn(warning);
+  checkAnswersRead(): void {
+    const mistake = this.#unread.mistake();
+    if (mistake) this.host.complain(mistake);
   }
 
   end(reason: unknown): void {
@@ -127,7 +127,8 @@ export class Waits {
     const promise: WatchedPromise<unknown> = WatchedPromise.of(
       outcome.catch((error) => {
         this.host.onThrow(error);
-        if (!promise.isAwaited) this.host.interrupt(error);
+        const isMistake = error instanceof Permanent && !(error instanceof WaitFailed);
+        if (isMistake || !promise.isAwaited) this.host.interrupt(error);
         throw error;
       }),
     );
@@ -238,9 +239,8 @@ export class Waits {
    */
   #errorForJob(name: string, error: unknown): unknown {
     if (error instanceof Permanent) return error;
-    const isTooNew = lacks("waits", error);
-    if (!isTooNew && hasCode(error, ...INCURABLE)) return new Permanent(`the wait ${name} is refused: ${error.message}`, { cause: error });
-    this.end(isTooNew ? new StopWork(needsUpgrade("waits").details) : error);
+    if (hasCode(error, ...INCURABLE)) return new Permanent(`the wait ${name} is refused: ${error.message}`, { cause: error });
+    this.end(error);
     return this.ending;
   }
 }

@@ -5,12 +5,12 @@ import { hostname } from "node:os";
 import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
 import { failure, hasCode, isLeaseLost, isTransient } from "./errors.js";
+import { checkHidden } from "./hidden-files.js";
 import { warnOfHolder, warnOfNestedItems } from "./idle.js";
 import { Journal, Reporter } from "./journal.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
-import { fallbackWarning, lacks, needsUpgrade } from "./older-nodes.js";
 import { countQueue } from "./queue.js";
 import { checkRetryFor, PausedSlots, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
 import { BEST_EFFORT, type Call, randomName, type Session } from "./session.js";
@@ -23,6 +23,7 @@ const PASSED_OVER_MS = 2000; // The longest pause after a claim without an item.
 const QUIET_IDLE_MS = 10_000;
 const REMINDER_MS = 60_000;
 const DEFAULT_ATTEMPTS = 3;
+const NO_LIMIT = 2 ** 32 - 1; // A claim without a limit would get the board's default.
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 const isWhole = (value: number, least: number, most: number) => Number.isInteger(value) && value >= least && value <= most;
 
@@ -68,6 +69,7 @@ export class Worker {
     if (!isWhole(drainTimeoutMs ?? 0, 0, 86_400_000))
       throw new RangeError("drainTimeoutMs must be a whole number from 0 to 86400000, a day");
     checkRetryFor(this.options);
+    checkHidden(this.options);
     if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
     if (signal?.aborted) return this.#summary;
     const drain = () => this.#stop();
@@ -131,7 +133,7 @@ export class Worker {
 
   async #attemptLimit(): Promise<number> {
     const { maxAttempts, retryForMs } = this.options;
-    if (maxAttempts !== undefined && !retryForMs) return maxAttempts;
+    if (maxAttempts !== undefined && !retryForMs) return maxAttempts || NO_LIMIT;
     const { namespaces } = await this.session.send("GET", "schema", this.#untilDrained);
     const overlaps = (space: Answer) => matcher(space.pattern).test(this.pattern) || matcher(this.pattern).test(space.pattern);
     const reached: Answer[] = namespaces.filter(overlaps);
@@ -233,20 +235,17 @@ export class Worker {
   }
 
   async #openLoop(nonce: string, call: Call, slot?: number): Promise<string> {
-    const { concurrency, retryForMs, rideOutMs, backOffAlone, untilEmpty } = this.options;
+    const { concurrency, retryForMs, untilEmpty } = this.options;
     const host = hostname().replace(/[^\w.-]/g, "-");
-    const worker = { worker_id: this.#id, pattern: this.pattern, backs_off_alone: backOffAlone };
+    const worker = { worker_id: this.#id, pattern: this.pattern };
     const where = { host: host.slice(0, 64), pid: process.pid, slot, ...worker };
-    const retries = { retry_for_ms: retryForMs || undefined, ride_out_ms: rideOutMs };
-    const policy = { slots: concurrency ?? 1, ...retries, until_empty: untilEmpty, draining: this.#draining.aborted };
-    const open = async (process: Answer) =>
-      (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;
-    const loop = await open({ ...where, policy }).catch((error) => {
-      if (!lacks("workerPolicy", error)) throw error;
-      if (retryForMs) throw needsUpgrade("retryFor");
-      if (rideOutMs) this.session.warnSeldom("policy", fallbackWarning("workerPolicy"));
-      return open(where);
-    });
+    const policy = {
+      slots: concurrency ?? 1,
+      retry_for_ms: retryForMs || undefined,
+      until_empty: untilEmpty,
+      draining: this.#draining.aborted,
+    };
+    const { loop } = await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process: { ...where, policy } } });
     this.#keeper.add(loop);
     return loop;
   }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { connect, type Job } from "raftboard";
-import { freshBoard, resultsOf, startNode, startProgram, until } from "./nodes.js";
+import { freshBoard, startNode, startProgram, until } from "./nodes.js";
 
 const node = await startNode();
-const draining = { untilEmpty: true, strict: true, handleSignals: false };
+const draining = { untilEmpty: true, handleSignals: false };
 
 describe("a first program", { concurrency: true }, () => {
   test("is told for whose item its worker waits", async () => {
@@ -34,54 +34,46 @@ describe("a first program", { concurrency: true }, () => {
     assert.match(warning, /waits for claims\/b, which bob holds, and for 2 more/);
   });
 
-  for (const strict of [true, false]) {
-    test(`is told of a missing await, and ends only by its own errors, if strict is ${strict}`, async (t) => {
-      const { board, env } = await freshBoard(node);
-      await board.post("claims/a", 1);
-      const code = `const { setImmediate } = await import("node:timers/promises");
+  test("is told of a missing await, and ends only by its own errors", async (t) => {
+    const { board, env } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    const code = `const { setImmediate } = await import("node:timers/promises");
         const ended = [];
         const job = (j) => {
           const slow = () => j.signal.aborted || once(j.signal, "abort").then(() => 1);
           [1, 2].forEach(async (n) => { try { await j.step("s" + n, slow); } finally { ended.push(n); } });
           return [];
         };
-        const ending = await board.work("claims/*", job, { untilEmpty: true, strict: ${strict} }).catch((error) => error);
+        const ending = await board.work("claims/*", job, { untilEmpty: true, ttlMs: 3000 }).catch((error) => error);
         do await setImmediate(); while (ended.length < 2);
         console.log(ending.code ?? "done");
         Promise.reject(new Error("its own"));`;
-      const { said, warned, exit } = startProgram(t, env, code);
-      assert.match(await warned(), /step s1 was still running: await it/);
-      assert.equal(await said(), strict ? "stuck" : "done");
-      assert.deepEqual(await exit, [1, null]);
-    });
-  }
-
-  test("may race its steps under strict", async () => {
-    const { board, warnings } = await freshBoard(node);
-    await board.post("claims/a", 1);
-    const job = async ({ step, signal }: Job) => {
-      const slow = async () => await step("slow", () => until(() => signal.aborted));
-      const first = await Promise.race([slow(), step("quick", () => 7)]);
-      return Promise.race([step("late", () => 8), first]);
-    };
-    await board.work("claims/*", job, draining);
-    assert.equal((await resultsOf(board))[0]?.result, 7);
-    assert.match(warnings.join(), /unless it has lost a Promise.race/);
+    const { said, warned, exit } = startProgram(t, env, code);
+    assert.match(await warned(), /step s1 was still running: await it/);
+    assert.equal(await said(), "stuck");
+    assert.deepEqual(await exit, [1, null]);
   });
 
-  test("gets hints and warnings in the spelling of TypeScript", async () => {
-    const { board, options, warnings } = await freshBoard(node);
+  test("is parked if a step outlasts its job, however late the job returns", async () => {
+    const { board } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    const job = async ({ step, signal }: Job) => {
+      const slow = () => until(() => signal.aborted);
+      step("slow", slow).catch(() => {});
+      return step("quick", () => 7);
+    };
+    const { details } = await board.work("claims/*", job, { ...draining, ttlMs: 3000 }).catch((error) => error);
+    assert.match(details.parked[0].reason, /step slow was still running.*Promise.race or Promise.any inside one step/);
+  });
+
+  test("gets hints in the spelling of TypeScript", async () => {
+    const { board } = await freshBoard(node);
     await Promise.all([board.post("claims/a", 1), board.set("draft", 1)]);
-    await assert.rejects(board.post("claims/a", 1, { accept_identical: true } as object), /acceptIdentical: true/);
-    await assert.rejects(board.set("draft", 2, { if_version: 1 } as object), /board.mutate.*ifVersion: 1/);
+    await assert.rejects(board.post("claims/a", 1), /acceptIdentical: true/);
+    await assert.rejects(board.set("draft", 2), /board.mutate.*ifVersion: 1/);
     await assert.rejects(board.set("draft", 2, { ifVersion: "*" }), /board.mutate.*board.get/);
     await assert.rejects(board.set("facts/a", 2), /board.append/);
     await assert.rejects(board.request("DELETE", "locks"), /board.lock/);
-    await board.work("claims/*", () => 1, { until_empty: true, signal: AbortSignal.abort() } as object);
-    await connect({ ...options, timeout: 1 } as object);
-    await board.postAll([{ key: "claims/b", value: 1, delay_ms: 1 } as never]);
-    const spellings = warnings.flatMap((text) => /write (\w+) \(the call/.exec(text)?.[1] ?? []);
-    assert.deepEqual(spellings, ["acceptIdentical", "ifVersion", "untilEmpty", "timeoutMs", "delayMs"]);
   });
 
   test("can declare its keys with the commands that the errors name", async () => {

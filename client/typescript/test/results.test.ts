@@ -8,7 +8,7 @@ import { freshBoard, raftboard, startNode, startRelay, until } from "./nodes.js"
 
 const store = resolve(mkdtempSync("store-"));
 const node = await startNode("n0", [], `--attachments=${store}`);
-const draining = { untilEmpty: true, strict: true, handleSignals: false, retryAfterMs: 0 };
+const draining = { untilEmpty: true, handleSignals: false, retryAfterMs: 0 };
 
 describe("generated keys and results", { concurrency: true, timeout: 120_000 }, () => {
   test("postTo posts once although its answer is lost", async (t) => {

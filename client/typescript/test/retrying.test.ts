@@ -59,12 +59,12 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.deepEqual([named.length, new Set(named).size], [3, 3]);
   });
 
-  test("a ride-out says how long it lasts and how to end it", async (t) => {
+  test("a ride-out says how long it lasts and what replaces it", async (t) => {
     const { board, warnings } = await withItems(3);
     const stop = new AbortController();
     t.after(() => stop.abort());
-    const working = board.work("claims/*", down, { handleSignals: false, retryAfterMs: 0, rideOutMs: 1_800_000, signal: stop.signal });
-    await until(() => /holds back claims.*ends in \d{4} s, at .*rideOutMs: 0/.test(warnings.join()));
+    const working = board.work("claims/*", down, { handleSignals: false, retryAfterMs: 0, signal: stop.signal });
+    await until(() => /holds back claims.*ends in \d+ s, at .*retryForMs/.test(warnings.join()));
     stop.abort();
     await working;
   });
@@ -72,20 +72,12 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
   test("retryForMs refuses options that contradict it, and warns of a namespace that cuts it short", async () => {
     const { board, warnings } = await freshBoard(node, "claims/**:max_attempts=3");
     const work = (options: object) => board.work("claims/*", down, { ...twice, retryForMs: 3000, ...options });
-    for (const name of ["maxAttempts", "rideOutMs", "retryAfterMs"]) await assert.rejects(work({ [name]: 1 }), RegExp(`leave out ${name}`));
+    for (const name of ["maxAttempts", "retryAfterMs"]) await assert.rejects(work({ [name]: 1 }), RegExp(`leave out ${name}`));
     for (const retryForMs of [-1, 86_400_001, "30m"]) await assert.rejects(work({ retryForMs }), /as in retryForMs/);
     await work({});
     assert.doesNotMatch(warnings.join(), /max_attempts/);
     await work({ retryForMs: 4000 });
     assert.match(warnings.join(), /pauses of 3 s.*max_attempts=0/);
-  });
-
-  test("an older cluster refuses retryForMs, but takes every failure and count", async () => {
-    const { board } = await withItems(1, await startNode("old", [], "--max-feature-level=5", `--hooks=${hooks}`));
-    await assert.rejects(board.work("claims/*", down, { ...twice, retryForMs: 1000 }), /not_active: retryForMs needs feature level 6/);
-    const job = (job: Job) => job.step(`s${job.attempt}`, () => job.count("usd", 1)).then(() => job.attempt > 1 || "rubbish");
-    assert.equal((await board.work("claims/*", job, { ...twice, retryAfterMs: 0 })).failed, 1);
-    assert.deepEqual((await resultsOf(board))[0]?.sums, { usd: 2 });
   });
 
   test("a crash just after a step keeps its count", async (t) => {

@@ -9,21 +9,21 @@ const node = await startNode();
 const SECRET = "hunter2-hunter2";
 type Run = (job: Job) => Promise<unknown>;
 
-async function runItem(job: Run, strict: boolean, on = node) {
-  const fresh = await freshBoard(on);
+async function runItem(job: Run) {
+  const fresh = await freshBoard(node);
   await fresh.board.post("claims/a", 1);
-  const options = { untilEmpty: true, retryAfterMs: 0, handleSignals: false, strict };
+  const options = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
   const ending = await fresh.board.work("claims/*", job, options).catch((error) => error.details);
   return { ...fresh, reason: ending.parked?.[0].reason, failed: (ending.summary ?? ending).failed };
 }
 
 /** Fails the first attempt after `job`, and returns what it has given in each attempt. */
-async function runTwice(job: Run, strict: boolean) {
+async function runTwice(job: Run) {
   const seen: unknown[] = [];
   const ending = await runItem(async (attempt) => {
     seen.push(await job(attempt));
     if (attempt.attempt === 1) throw new Error("planned");
-  }, strict);
+  });
   return { ...ending, seen, warnings: ending.warnings.filter((text) => !text.includes("planned")) };
 }
 
@@ -142,21 +142,17 @@ describe("the value of a step", { concurrency: 6, timeout: 180_000 }, () => {
   };
   for (const [name, [job, expected]] of Object.entries(kept)) {
     test(`${name} reads the same before and after a resume`, async () => {
-      for (const strict of [false, true]) {
-        const { seen, warnings, board } = await runTwice(job, strict);
-        assert.deepEqual({ seen, warnings }, { seen: [expected, expected], warnings: [] });
-        assert.match(JSON.stringify(await board.request("GET", "logs", { query: { key: "claims/a" } })), /has run before/);
-      }
+      const { seen, warnings, board } = await runTwice(job);
+      assert.deepEqual({ seen, warnings }, { seen: [expected, expected], warnings: [] });
+      assert.match(JSON.stringify(await board.request("GET", "logs", { query: { key: "claims/a" } })), /has run before/);
     });
   }
 
   for (const member of ["key", "hidden", "fromVault", "fromMasked", "fromEnvironment", "fromModule", "throws", "later", "roles"] as const) {
-    test(`the member ${member} is not stored, and a job that reads it is told`, async () => {
+    test(`the member ${member} is not stored, and a job that reads it is parked`, async () => {
       const read: Run = async (job) => (await job.step("ask", () => [new Account()]))[0]?.[member];
       const named = new RegExp(`value\\[0\\].${member} of the step "ask".*JSON.*--forget-steps`);
-      const { seen, warnings } = await runTwice(read, false);
-      assert.deepEqual([...seen, ...warnings.map((text) => named.test(text))], [undefined, undefined, true, true]);
-      const { reason, failed, board } = await runItem((job) => read(job).catch(() => "caught"), true);
+      const { reason, failed, board } = await runItem((job) => read(job).catch(() => "caught"));
       assert.match(reason, named);
       assert.equal(failed, 1);
       const { steps } = await board.request("GET", "steps/claims/a");
@@ -184,31 +180,29 @@ describe("the value of a step", { concurrency: 6, timeout: 180_000 }, () => {
     ],
   };
   for (const [name, [job, fix]] of Object.entries(refused)) {
-    test(`a strict worker parks the item after one run for ${name}`, async () => {
-      const { reason, failed } = await runItem(job, true);
+    test(`the worker parks the item after one run for ${name}`, async () => {
+      const { reason, failed } = await runItem(job);
       assert.match(reason, fix);
       assert.deepEqual([failed, reason.includes("JSON")], [1, true]);
     });
   }
 
-  test("a result and a key are stored without their getters, with a warning", async () => {
-    const { board, warnings } = await runItem((job) => job.step("s", () => new Vector(1)), false);
-    await board.set("draft", [new Vector(2)]);
-    assert.deepEqual([(await resultsOf(board))[0]?.result, (await board.get("draft"))?.value], [{ x: 1 }, [{ x: 2 }]]);
-    assert.match(warnings.join(), /claims\/a: .*getters of result \(negated, itself\).*draft: .*getters of value\[0\]/);
+  test("a write of a value with getters is refused", async () => {
+    const { board } = await freshBoard(node);
+    const value = [new Vector(2)];
+    const writes = [board.set("draft", value), board.postTo("claims", value), board.postAll([{ key: "claims/a", value }])];
+    await Promise.all(writes.map((write) => assert.rejects(write, /nothing was written.*getters of value\[0\]/)));
+    assert.deepEqual(await board.keys(), []);
   });
 
-  test("getters that are too large are named in each attempt, and the data stays", async () => {
+  test("getters that are too large park the item", async () => {
     class Padded extends Vector {
       get padding() {
         return " ".repeat(this.x);
       }
     }
     const job: Run = async (job) => (await job.step("s", () => new Padded(600_000))).x;
-    const { seen, warnings } = await runTwice(job, false);
-    assert.deepEqual(seen, [600_000, 600_000]);
-    assert.match(warnings.join(), /getters.*too large.*getters.*too large/);
-    assert.match((await runItem(job, true)).reason, /too large/);
+    assert.match((await runItem(job)).reason, /too large/);
   });
 });
 
@@ -224,10 +218,8 @@ describe("the name of a step", { concurrency: 6, timeout: 180_000 }, () => {
       const ask = (letter: string) => job.step("ask", () => letter);
       return [...(await Promise.all([..."abc"].map(ask))), await ask("d")].join("");
     };
-    for (const strict of [false, true]) {
-      const { seen, warnings } = await runTwice(job, strict);
-      assert.deepEqual([...seen, ...warnings.map((text) => /side by side/.test(text))], ["abcd", "abcd", true, true]);
-    }
+    const { seen, warnings } = await runTwice(job);
+    assert.deepEqual([...seen, ...warnings.map((text) => /side by side/.test(text))], ["abcd", "abcd", true, true]);
   });
 
   test("a stored step is forgotten when others run beside it", async () => {
@@ -237,38 +229,28 @@ describe("the name of a step", { concurrency: 6, timeout: 180_000 }, () => {
       seen.push(...(await Promise.all(letters.map((letter) => job.step("ask", () => letter)))));
       assert.equal(job.attempt, 3);
     };
-    await runItem(job, true);
+    await runItem(job);
     assert.equal(seen.join(""), "abcd");
   });
 
-  test("a later repeat gets the first result, and the worker and the results warn", async () => {
-    const { board, warnings, seen } = await runTwice(inLoop, false);
-    assert.deepEqual([...seen, ...warnings.map((text) => /its own name/.test(text))], ["aaa", "aaa", true, true]);
-    assert.equal((await resultsOf(board))[0]?.repeated_step, "ask");
-    const once = await runItem(inLoop, false);
-    const [row] = await resultsOf(once.board);
-    assert.equal(once.warnings.at(-1), `claims/a: ${row?.result_warnings?.[0]}`);
-  });
-
-  test("below level 6 only the worker warns of a repeat", async () => {
-    const { board, warnings } = await runItem(inLoop, false, await startNode("old", [], "--max-feature-level=5"));
-    assert.deepEqual([(await resultsOf(board))[0]?.result, warnings.length], ["aaa", 1]);
-  });
-
-  test("a strict worker parks a repeat at once, and stops a job that catches the error", async () => {
+  test("the worker parks a repeat at once, and stops a job that catches the error", async () => {
     let signal: AbortSignal | undefined;
     const { reason, failed } = await runItem(async (job) => {
       signal = job.signal;
       await inLoop(job);
       await until(() => job.signal.aborted);
-    }, true);
+    });
     assert.match(reason, /step ask .*its own name/);
     assert.deepEqual([failed, signal?.aborted], [1, true]);
   });
 
+  test("a job that catches that error and returns at once is parked too", async () => {
+    assert.match((await runItem(inLoop)).reason, /its own name/);
+  });
+
   test("it may be used again after its function has failed", async () => {
     const job: Run = (job) => job.step("ask", () => assert.fail()).catch(() => job.step("ask", Math.max, 1, 2));
-    const { board, warnings } = await runItem(job, true);
+    const { board, warnings } = await runItem(job);
     assert.deepEqual([(await resultsOf(board))[0]?.result, warnings], [2, []]);
   });
 });

@@ -87,7 +87,7 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
       await job.sleep("rest", 200);
       return job.step("keep", () => results).then((kept) => [Object.values(kept), results]);
     };
-    const { board, result, attempts, summary, warnings, command } = await run(parent, { strict: true, maxAttempts: 1 });
+    const { board, result, attempts, summary, warnings, command } = await run(parent, { maxAttempts: 1 });
     assert.deepEqual(result, [[2, 8, 6, 4], { "claims/z": 2, "claims/a/unmarked": 8, "claims/n3": 6, "claims/n2": 4 }]);
     assert.deepEqual([plans, attempts, warnings], [1, [1, 1, 1], []]);
     assert.deepEqual(summary, { done: 5, waiting: 2, failed: 0, givenBack: 0, cancelled: 0, lost: 0 });
@@ -265,7 +265,7 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual(result, [2, {}]);
   });
 
-  test("warns of a person's no only if the job has not read it", async () => {
+  test("parks its item for a person's no that the job has not read", async () => {
     const fresh = await freshBoard(node);
     const ann = await connect({ ...fresh.options, name: "ann" });
     for (const key of ["claims/ignored", "claims/returned"]) {
@@ -273,9 +273,10 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
       await ann.answer(key, false);
     }
     const parent: Parent = async (job) => (await job.waitFor("a", "claims/ignored")) && job.waitFor("b", "claims/returned");
-    const { result, warnings } = await run(parent, {}, fresh);
-    assert.deepEqual([result, warnings.length], [{ "claims/returned": false }, 1]);
-    assert.match(warnings.join(), /ignored was false.*=== true/);
+    assert.match((await run(parent, {}, fresh)).reason, /ignored was false.*=== true/);
+    await fresh.board.request("POST", "items/retry", { body: { key: PARENT, status: "parked" } });
+    await fresh.board.work(PARENT, (job) => job.waitFor("b", "claims/returned"), quickly);
+    assert.deepEqual(await fresh.board.result(PARENT), { "claims/returned": false });
   });
 
   test("or a post that outlives its attempt does not end the process", async (t) => {
@@ -294,16 +295,14 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual([summary.failed, summary.waiting], [3, undefined]);
   });
 
-  test("without await lets no step pass its failure, and is pointed out after a success", async () => {
+  test("without await lets no step pass its failure, and parks its item after a success too", async () => {
     let steps = 0;
     const forgetful = (input: unknown) => async (job: Job, board: Board) => {
       void job.waitFor("check", await board.post("claims/a", input, child));
       return job.step("deploy", () => ++steps);
     };
     assert.match((await run(forgetful("bad"))).reason, /WaitFailed/);
-    const { result, warnings } = await run(forgetful(1));
-    assert.equal(result, 1);
-    assert.match(warnings.join(), /has not awaited its wait check/);
+    assert.match((await run(forgetful(1))).reason, /has not awaited its wait check/);
   });
 
   test("in a dropped promise ends its job, not the process", async (t) => {
@@ -331,16 +330,16 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual([result, attempts, relay.seen.wait], [{ "claims/a": 2 }, [1, 1], 4]);
   });
 
-  test("warns of an invalidated result, and of results that are mistaken for something else", async () => {
+  test("warns of an invalidated result, and parks a job that mistakes the results for something else", async () => {
     const { warnings, reason } = await run(async (job, board) => {
       const results = await job.waitFor("w", await board.post("claims/a", { approved: true }, child));
       await board.request("POST", "invalidate", { body: { ref: results.rows[0]?.result_ref, reason: "wrong" } });
       await job.waitFor("again", "claims/a");
       assert.throws(() => (results as unknown as number[]).map(String), /Object.values/);
-      return Boolean(results.approved ?? results.length);
+      return Boolean(results.approved);
     });
-    assert.equal(reason, "");
-    assert.match(warnings.join(), /claims\/a is invalidated.*results\[key\].approved.*Object.values/s);
+    assert.match(reason, /results\[key\].approved/);
+    assert.match(warnings.join(), /claims\/a is invalidated/);
   });
 
   for (const [mistake, parent, fix] of MISTAKES) {
@@ -351,8 +350,8 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     });
   }
 
-  test("that is refused parks the item of a strict worker, even if the job catches that", async () => {
-    assert.match((await run((job) => job.sleep("s", Number.NaN).catch(never), { strict: true })).reason, /NaN is no number/);
+  test("that is refused parks its item, even if the job catches that", async () => {
+    assert.match((await run((job) => job.sleep("s", Number.NaN).catch(never))).reason, /NaN is no number/);
   });
 
   test("and a child are refused outside a job", async () => {
@@ -361,15 +360,6 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     await assert.rejects(board.post("claims/a", 1, child), /only a job/);
     await assert.rejects(board.postTo("claims", 1, child), /only a job/);
     await assert.rejects(board.postAll([{ key: "claims/a", value: 1 }], child), /only a job/);
-  });
-
-  test("below level 6 stops the worker, even if the job catches that", async () => {
-    const fresh = await freshBoard(await startNode("old", [], "--max-feature-level=5"));
-    await assert.rejects(
-      run((job) => job.sleep("s", 1).catch(() => "caught"), {}, fresh),
-      /need feature level 6/,
-    );
-    assert.equal((await fresh.board.request("POST", "claims", { body: { key: PARENT } })).attempt, 1);
   });
 
   test("works under raftboard work", async (t) => {
@@ -392,6 +382,9 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     const sleep = 'await board.sleep("s", 1)';
     assert.match(await reasonOf('await board.waitFor("w", "claims/typo")'), /WaitFailed/);
     assert.match(await reasonOf(`fs.writeFileSync(process.env.RAFTBOARD_OUT + "/a", ""); ${sleep}`), /after the last wait/);
+    assert.match(await reasonOf('const all = await board.waitFor("w", []); try { all.length } catch {}'), /Object.values/);
+    assert.match(await reasonOf('await board.sleep("s", NaN).catch(() => {})'), /NaN is no number/);
+    assert.match(await reasonOf('board.waitFor("w", []); console.log(1)'), /has not awaited/);
     assert.match(await reasonOf(sleep, ["--batch=2", "--max-attempts=1"]), /without --batch/);
     const cwd = mkdtempSync("repo-");
     const init = "git init && git config user.name ann && git config user.email ann@example.com && git commit --allow-empty -m first";

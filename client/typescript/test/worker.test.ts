@@ -32,16 +32,6 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.deepEqual((await resultsOf(board))[0]?.result, [4, 4, 4, 0, 0, 0]);
   });
 
-  test("with backOffAlone, a lone worker backs off although it has no ride-out", async () => {
-    const { board, command } = await withItems(..."abcdefghijklmnopqrst");
-    const stop = new AbortController();
-    const options = { ...quickly, maxAttempts: 1, rideOutMs: 0, backOffAlone: true, signal: stop.signal };
-    const working = board.work("claims/*", () => Promise.reject(new Error("down")), options);
-    await until(async () => /backs off/.test(await command("who")));
-    stop.abort();
-    assert.ok((await working).failed < 20);
-  });
-
   test("a step returns what a later attempt sees, and does not start after a cancel", async () => {
     const { board, command } = await withItems("a");
     const seen: unknown[] = [];
@@ -92,15 +82,6 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
     const most = Number((await resultsOf(board))[0]?.result);
     assert.ok(most > 1 && most < 50, `${most} connections`);
-  });
-
-  test("below level 5 a step stops the worker and uses no attempt, unless the job catches the error", async () => {
-    const { board } = await freshBoard(await startNode("old", [], "--max-feature-level=4"));
-    await board.post("claims/a", 1);
-    const step = (job: Job) => job.step("s", () => assert.fail("it ran"));
-    await assert.rejects(board.work("claims/*", step, quickly), { code: "not_active" });
-    await board.work("claims/*", (job) => step(job).catch(() => job.attempt), quickly);
-    assert.equal((await resultsOf(board))[0]?.result, 1);
   });
 
   test("a hook may refuse a step, a result or a reason, and the worker goes on", async () => {
