@@ -76,6 +76,7 @@ export async function api(path: string, body?: unknown, agent = "planner", metho
     Authorization: `Bearer ${agentToken}`,
     "Raftboard-As": agent,
     "Raftboard-Agent": agent,
+    "User-Agent": "raftboard-typescript", // only the packages of 0.6.0 may set a ride-out, which a worker otherwise earns over time
     "Idempotency-Key": crypto.randomUUID(),
   };
   const init = { headers, method, body: typeof body === "string" ? body : JSON.stringify(body) };

@@ -1,6 +1,6 @@
 // With the option retryForMs, the board decides when a failed item is tried again. Without it, the worker chooses the pause.
 // This file checks that option, and tells the user which items wait and until when.
-import { BEST_EFFORT, type Session } from "./session.js";
+import type { Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer, WorkOptions } from "./types.js";
 
@@ -37,17 +37,6 @@ export function outlook(session: Session, { key, retry_after_ms: pauseMs = 0 }: 
   if (!boardRetries) return `if attempts are left, it is tried again ${pauseMs ? when : "at once"}`;
   if (!pauseMs) return "it is parked";
   return `it is tried again ${when}; to end the wait, run ${command(session, `retry ${key} --status delayed`)}`;
-}
-
-/** In a ride-out, the board holds back the last attempts of items while all workers fail, so that an outage parks none. */
-export async function warnOfRideOut(session: Session, pattern: string): Promise<void> {
-  const { retry_waits: waits = [] } = await session.send("GET", "workers", { ...BEST_EFFORT, query: { pattern } });
-  for (const wait of waits.filter((wait: Answer) => wait.rides_out)) {
-    const what = `the ride-out holds back ${wait.pattern} (${wait.items} in all)`;
-    session.warn(
-      `${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to choose how long items are retried, pass retryForMs`,
-    );
-  }
 }
 
 const SLOT_WARNINGS_PER_MINUTE = 3; // In an outage every slot pauses.

@@ -12,7 +12,7 @@ import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { countQueue } from "./queue.js";
-import { checkRetryFor, PausedSlots, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
+import { checkRetryFor, PausedSlots, warnOfHardLimits } from "./retrying.js";
 import { BEST_EFFORT, type Call, randomName, type Session } from "./session.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
@@ -216,17 +216,16 @@ export class Worker {
       return { askedAt, grant: await this.session.send("POST", "claims", { ...call, body, waitMs, headers: CLAIM_HEADERS }) };
     } catch (error) {
       if (!hasCode(error, "timeout", "not_ready", "held", "done", "cancelled")) throw error;
-      await this.#explainPause(error.details, slot);
+      this.#explainPause(error.details, slot);
       return { askedAt, grant: error.details };
     }
   }
 
-  async #explainPause({ field, message }: Answer, slot: Slot): Promise<void> {
+  #explainPause({ field, message }: Answer, slot: Slot): void {
     if (field === "slot_paused") this.#pausedSlots.notePause(this.session, slot.number, message);
     if (!["backing_off", "riding_out"].includes(field) || this.#toldOf.has(field)) return;
     this.#toldOf.add(field);
     this.session.warn(`${message}: check this machine and the services that its jobs call`);
-    if (field === "riding_out") await warnOfRideOut(this.session, this.pattern).catch(() => {}); // The claims report an outage.
   }
 
   #noteSuccess(slot: Slot): void {

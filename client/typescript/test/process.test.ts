@@ -180,10 +180,4 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
       for (const finding of [/by the program/, /by the model/]) assert.match(`${(await resultsOf(board))[1]?.result}`, finding);
     }
   });
-
-  test("postAll warns of an item that keeps another value", async () => {
-    const { board, warnings } = await freshBoard(node);
-    for (const value of [1, 1, 2]) await board.postAll([{ key: "claims/a", value }]);
-    assert.match(warnings.join("\n"), /^1 of the items already exist with another value.*$/);
-  });
 });

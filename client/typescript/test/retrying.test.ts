@@ -59,16 +59,6 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.deepEqual([named.length, new Set(named).size], [3, 3]);
   });
 
-  test("a ride-out says how long it lasts and what replaces it", async (t) => {
-    const { board, warnings } = await withItems(3);
-    const stop = new AbortController();
-    t.after(() => stop.abort());
-    const working = board.work("claims/*", down, { handleSignals: false, retryAfterMs: 0, signal: stop.signal });
-    await until(() => /holds back claims.*ends in \d+ s, at .*retryForMs/.test(warnings.join()));
-    stop.abort();
-    await working;
-  });
-
   test("retryForMs refuses options that contradict it, and warns of a namespace that cuts it short", async () => {
     const { board, warnings } = await freshBoard(node, "claims/**:max_attempts=3");
     const work = (options: object) => board.work("claims/*", down, { ...twice, retryForMs: 3000, ...options });
@@ -90,14 +80,14 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.deepEqual((await board.request("GET", "logs", { query: { key: "claims/0" } })).sums, { usd: 1 });
   });
 
-  test("a malformed count without an amount warns, and does not fail its job", async () => {
-    const { board, warnings } = await withItems(1);
+  test("a malformed count fails its job, even without an amount", async () => {
+    const { board } = await withItems(1);
     const job = (job: Job) => {
       job.count("cached", undefined);
       Reflect.apply(job.count, job, ["usd=1"]);
     };
-    assert.equal((await board.work("claims/*", job, twice)).done, 1);
-    assert.match(warnings.join(), /^nothing was counted, because 'usd=1' .*as in job.count\("usd", 0.02\)$/);
+    const { details } = await board.work("claims/*", job, twice).catch((error) => error);
+    assert.match(details.parked[0].reason, /'usd=1' cannot name a count/);
   });
 
   test("a count is added once through failed steps and lost answers, and a malformed one is refused", async (t) => {

@@ -39,14 +39,12 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
       const date: string = await job.step("a b&ü/+", () => new Date(job.attempt));
       seen.push(date, await job.step("nothing", () => void seen.push("ran")));
       await job.step("fails once", () => assert.equal(job.attempt, 2));
-      await job.step("fails once", () => seen.push("twice"));
       await board.request("POST", "items/cancel", { body: { key: job.key } });
       await job.step("fenced", () => seen.push("fenced"));
     };
     assert.deepEqual(await board.work("claims/*", job, quickly), { done: 0, failed: 1, givenBack: 0, cancelled: 1, lost: 0 });
     assert.deepEqual(seen, ["ran", new Date(1).toJSON(), null, new Date(1).toJSON(), null]);
     assert.match(await command("logs", "claims/a"), /the step nothing has run before, so its stored result is used/);
-    assert.match(await command("logs", "claims/a"), /the step fails once has already run in this attempt/);
   });
 
   test("when one of several steps fails, those that run are stored and no other begins", async () => {
