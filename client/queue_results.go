@@ -70,6 +70,7 @@ func (b *Board) WaitForQueueFunc(ctx context.Context, pattern string, waiting fu
 			last = queue
 			pause = max(pause, min(4*time.Since(began), slowestQueuePoll))
 			waiting(queue)
+			_ = b.LendBudget(ctx, queue) // the next count tries again
 		case !survivable(err):
 			return last, cmp.Or(ctx.Err(), err)
 		}

@@ -83,6 +83,7 @@ func (w *waiter) run(ctx context.Context) (*wirepb.ItemResult, error) {
 		default:
 			w.startWatch(ctx)
 			w.startExplaining(ctx, item)
+			w.startLending(ctx, item)
 		}
 		if err := w.pause(ctx); err != nil {
 			return nil, err
@@ -171,6 +172,18 @@ func (w *waiter) startExplaining(ctx context.Context, item *wirepb.ItemResult) {
 		w.hindrance = found
 		w.helpers.Go(func() { found <- w.findHindrance(ctx, item) })
 	}
+}
+
+// startLending keeps the budget of a waiting job from holding back the item that the job waits for.
+func (w *waiter) startLending(ctx context.Context, item *wirepb.ItemResult) {
+	if !w.opts.InJob || item.Status == boardpb.ItemStatus_ITEM_STATUS_HELD {
+		return
+	}
+	w.helpers.Go(func() {
+		if queue, _, err := w.board.Queue(ctx, w.key, client.ReadOptions{}); err == nil {
+			_ = w.board.LendBudget(ctx, queue) // the next look tries again
+		}
+	})
 }
 
 func (w *waiter) wantsNotes() bool { return w.opts.Waiting != nil && time.Since(w.began) >= lookEvery }

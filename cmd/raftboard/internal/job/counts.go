@@ -138,10 +138,10 @@ func (f CountFile) NoteAmounts(amounts []*boardpb.Count) error {
 	return f.dir.appendCounts(lines)
 }
 
-// NoteSkippedStep records that a step was skipped. Later totals then get a warning, because a running total would count
+// NoteSkippedStep records that a step was skipped. Later totals are then in doubt, because a running total would count
 // that step again.
 func (f CountFile) NoteSkippedStep() {
-	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // only a warning depends on it
+	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // the job cannot write its counts to that file either
 }
 
 // NoteRefusal records that the job has reported a count that the board does not accept. The job has then spent something that no budget
@@ -150,11 +150,14 @@ func (f CountFile) NoteRefusal() {
 	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- refused -")) // the job gets the refusal itself in any case
 }
 
+// AmidSteps tells whether a step of the job is running, or one was skipped. A total is then not that of the attempt.
+func (f CountFile) AmidSteps() bool { return f.Read().skipped || f.dir.busy() }
+
 // Doubt returns a warning if the job sets a total where it probably meant to add an amount, and otherwise "". It warns only once for
 // each name.
 func (f CountFile) Doubt(total *boardpb.Count) string {
 	c := f.Read()
-	doubt := c.Totals.Doubt(total.Name, total.Value, c.skipped || f.dir.busy())
+	doubt := c.Totals.Doubt(total.Name, total.Value, f.AmidSteps())
 	if doubt == "" || c.warned[total.Name] {
 		return ""
 	}

@@ -45,6 +45,9 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 				countFileOf(news.held()).NoteRefusal()
 				return err
 			}
+			if budgeted := a.budgetedAmidSteps(ctx, news.held(), news.totals); len(budgeted) > 0 {
+				return a.chargeAndRefuse(ctx, news, budgeted)
+			}
 			return a.progress(ctx, news)
 		}})
 	c.Flags().StringArrayVar(&add, "add", nil, "add what one call has used as `NAME=N`; repeat it for several names")

@@ -79,6 +79,38 @@ func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 	return err
 }
 
+// budgetedAmidSteps returns the totals that cannot stand, because a budget needs them right. Each step would replace the cost of the
+// one before it, and a total after a skipped step may include what an earlier attempt has reported.
+func (a *app) budgetedAmidSteps(ctx context.Context, held *boardpb.LeaseRef, totals []*boardpb.Count) (budgeted []*boardpb.Count) {
+	if len(totals) == 0 || !countFileOf(held).AmidSteps() {
+		return nil
+	}
+	b, err := a.remote.Board(ctx)
+	for _, total := range totals {
+		found := false
+		if err == nil { // in an outage the total stays one, and gets a warning
+			found, err = b.HasBudget(ctx, held.Key, total.Name)
+		}
+		if found {
+			budgeted = append(budgeted, total)
+		}
+	}
+	return budgeted
+}
+
+// chargeAndRefuse stores a call's news with the budgeted totals as amounts, since that money has been spent, and then fails the call.
+func (a *app) chargeAndRefuse(ctx context.Context, news progressNews, budgeted []*boardpb.Count) error {
+	news.totals = slices.DeleteFunc(news.totals, func(total *boardpb.Count) bool { return hasCount(budgeted, total.Name) })
+	news.amounts = append(news.amounts, budgeted...)
+	if err := a.progress(ctx, news); err != nil {
+		return err
+	}
+	countFileOf(news.held()).NoteRefusal()
+	first := budgeted[0]
+	return exitcode.Usagef(fmt.Sprintf("report the cost of each call with --add %s=N", first.Name),
+		"%s has a budget, so a job cannot set its total inside a step or after a skipped one; %v was added to it instead", first.Name, first.Value)
+}
+
 // warnOfTotals speaks up about totals that were probably meant as additions.
 func (a *app) warnOfTotals(held *boardpb.LeaseRef, totals []*boardpb.Count) {
 	for _, total := range totals {

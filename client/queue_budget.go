@@ -1,0 +1,41 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// HasBudget tells whether a budget limits a count, such as "usd", for the jobs of a key.
+func (b *Board) HasBudget(ctx context.Context, key, name string) (bool, error) {
+	answer, _, err := b.Rules(ctx, key, ReadOptions{})
+	return slices.ContainsFunc(answer.GetRules(), func(row *wirepb.RuleRow) bool {
+		return slices.ContainsFunc(row.Rule.Budgets, func(s *boardpb.Spending) bool { return s.Budget.Name == name })
+	}), err
+}
+
+// LendBudget is for a job that waits for the items of a queue. If a budget holds those back because this job runs, it lets one of them
+// start in the job's place. Outside a job it does nothing. [Board.WaitForQueue] and the waits for one result call it for you.
+func (b *Board) LendBudget(ctx context.Context, awaited *wirepb.QueueAnswer) error {
+	own := b.itemIn(ctx, jobKey{})
+	waitsForRunningJobs := func(row *wirepb.RuleRow) bool {
+		return row.HoldsBack == boardpb.FieldBudgetReserved && slices.ContainsFunc(row.Rule.Budgets, func(s *boardpb.Spending) bool {
+			return s.PerJob == 0 && !slices.Contains(s.Lenders, own)
+		})
+	}
+	hasUnstarted := awaited.GetCounts().GetReady()+awaited.GetCounts().GetBlocked() > 0
+	if own == "" || !hasUnstarted || !slices.ContainsFunc(awaited.Rules, waitsForRunningJobs) {
+		return nil
+	}
+	answer, _, err := b.Rules(ctx, own, ReadOptions{})
+	for _, row := range answer.GetRules() {
+		isSameRule := func(other *wirepb.RuleRow) bool { return other.Rule.Pattern == row.Rule.Pattern }
+		if waitsForRunningJobs(row) && slices.ContainsFunc(awaited.Rules, isSameRule) {
+			_, err = requireOK(b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LendBudget{LendBudget: &boardpb.LendBudget{Key: own}}}))
+			break
+		}
+	}
+	return err
+}
