@@ -16,9 +16,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// levelSteps returns the commands that raise the feature level, one level each. No level may be skipped, for the sake of old
-// binaries that know only level 2. If the cluster is at level 2, such a binary stops at the command for level 3, as it must. If the
-// cluster were still at level 1, the binary would merely refuse that command, and go on with the old rules.
+// levelSteps returns the commands that raise the feature level, one level each. No level may be skipped: an old binary that is
+// started on this log must stop at the first level that it does not know, and that of level 2 would merely refuse a larger step.
 func levelSteps(from, to uint32) (commands []*boardpb.Command) {
 	for level := max(from, 1) + 1; level <= to; level++ {
 		commands = append(commands, levelCommand(level))

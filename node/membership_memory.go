@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 // The default memory budget and disk budget follow the smallest member. So the leader asks each member for its memory and the
@@ -44,8 +43,8 @@ func (n *Node) followCapacity() {
 		changed := n.LeaderChanged()
 		before := level
 		level = n.fsm.View().Cluster().GetLevel()
-		// This node writes the records only while it leads, the voters agree on the state's digest, and the level is at least 3.
-		mayWrite := n.IsLeader() && n.doubt.Load() == nil && level >= state.Level3
+		// This node writes the records only while it leads, the voters agree on the state's digest, and the cluster serves its boards.
+		mayWrite := n.IsLeader() && n.doubt.Load() == nil && level >= LowestServedLevel
 		if !mayWrite || level != before {
 			clear(watches)
 		}
@@ -115,7 +114,7 @@ func (n *Node) recordCapacity(id string, watch *capacityWatch) error {
 		return nil
 	}
 	rec.MemoryBytes = cmp.Or(told.MemoryBytes, rec.MemoryBytes)
-	if cluster.GetLevel() >= state.Level6 && watch.volumeChanged(rec, told) {
+	if watch.volumeChanged(rec, told) {
 		rec.VolumeBytes, rec.VolumeCopies = told.VolumeBytes, told.VolumeCopies
 	}
 	return n.writeNode(ctx, rec)

@@ -8,15 +8,13 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/node"
 	"raftboard/node/nodetest"
 )
 
-// startWithVolumes starts nodes that all tell the same volume, and allow a level that the test may raise.
-func startWithVolumes(t *testing.T, gibibytes *atomic.Uint64, maxLevel *uint32) *nodetest.Cluster {
+// startWithVolumes starts nodes that all tell the same volume.
+func startWithVolumes(t *testing.T, gibibytes *atomic.Uint64) *nodetest.Cluster {
 	return nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) {
-		cfg.MaxLevel = *maxLevel
 		cfg.CapacityOf = func(context.Context, string) (*boardpb.Node, error) {
 			return &boardpb.Node{MemoryBytes: 1 << 30, VolumeBytes: gibibytes.Load() << 30, VolumeCopies: 10}, nil
 		}
@@ -41,7 +39,7 @@ func TestTheRecordOfAVolumeFollowsOnlyLastingChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var volume atomic.Uint64
 		volume.Store(100)
-		c := startWithVolumes(t, &volume, new(uint32(0)))
+		c := startWithVolumes(t, &volume)
 		leader := c.WaitLeader()
 		time.Sleep(200 * time.Millisecond)
 		wantVolumes(t, leader.Node, 100)
@@ -65,34 +63,6 @@ func TestTheRecordOfAVolumeFollowsOnlyLastingChanges(t *testing.T) {
 			}
 			wantVolumes(t, leader.Node, 50)
 		}
-	})
-}
-
-func TestVolumesAreRecordedAsSoonAsTheLevelAllowsIt(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var volume atomic.Uint64
-		volume.Store(100)
-		maxLevel := uint32(state.Level5)
-		c := startWithVolumes(t, &volume, &maxLevel)
-		c.WaitLeader()
-		time.Sleep(3 * time.Second)
-		wantVolumes(t, c.WaitLeader().Node, 0)
-		maxLevel = state.Level6
-		for i := range c.Members {
-			c.Crash(i)
-			c.Restart(i)
-		}
-		leader := c.WaitLeader().Node
-		time.Sleep(3 * time.Second)
-		for _, m := range c.Members {
-			if err := leader.UpdateNode(t.Context(), m.Node.Self()); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c.Eventually("the level rises", func() bool { return leader.View().Cluster().Level == state.Level6 })
-		time.Sleep(100 * time.Millisecond)
-		wantVolumes(t, leader, 100)
 	})
 }
 

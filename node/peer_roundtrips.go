@@ -172,14 +172,7 @@ func (n *Node) pingLoop() {
 	every := time.NewTicker(pingAgainAfter)
 	defer every.Stop()
 	for {
-		// A node of release 0.3.0 takes any ping for a sign of life from its leader. So a follower sends no pings while the leader
-		// is quiet, or the other followers would not notice that silence.
-		leader, _ := n.Leader()
-		isFollower := leader != "" && leader != n.cfg.ID
-		leaderIsQuiet := isFollower && n.transport.hearing.quiet() >= n.nearPatience()/4
-		if !leaderIsQuiet {
-			n.transport.pingMembers(n.servers())
-		}
+		n.transport.pingMembers(n.servers())
 		select {
 		case <-every.C:
 		case <-n.stop:

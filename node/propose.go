@@ -55,7 +55,14 @@ func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if err := n.roomToWrite(cmd); err != nil {
 		return nil, err
 	}
-	return checkLevel(cmd, n.fsm.View().Cluster()), nil
+	cluster := n.fsm.View().Cluster()
+	if err := CheckServed(cluster); err != nil && !worksUnserved(cmd) {
+		if refused, is := errors.AsType[*Refused](err); is {
+			return refused.Result, nil
+		}
+		return nil, err
+	}
+	return checkLevel(cmd, cluster), nil
 }
 
 // Asker is who waits for what came of a command that was enqueued. Both methods are called on a

@@ -138,7 +138,7 @@ func (n *Node) statusMembers(s *Status) {
 // catchUpSlack is how many entries a follower may be behind and still count as ready.
 const catchUpSlack = 2048
 
-// Ready says why this node should not be given work, or nil. Nodes before 0.5.0 decide by the first words of the reason.
+// Ready says why this node should not be given work, or nil.
 func (n *Node) Ready() error {
 	if err := n.Failure(); err != nil {
 		return err

@@ -46,7 +46,7 @@ func TestAResumedFoundingChecksWhoAnswersAndUsesTodaysAddresses(t *testing.T) {
 			dir, err := node.OpenDir(m.Dir, node.Want{NodeName: m.Name})
 			noError(t, err)
 			dirs = append(dirs, dir)
-			members = append(members, &boardpb.Node{Id: dir.Identity().NodeID, Name: m.Name, MaxLevel: 1,
+			members = append(members, &boardpb.Node{Id: dir.Identity().NodeID, Name: m.Name, MaxLevel: boardpb.MaxLevel,
 				GrpcAddr: c.Addr(0), RaftAddr: c.Members[0].Host + ":8971"})
 		}
 		noError(t, dirs[0].AcceptIntent(node.NewIntent("cluster", "test", members)))

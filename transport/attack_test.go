@@ -101,11 +101,11 @@ func TestWhatIsUnderWayEndsWithItsCredential(t *testing.T) {
 		whole := errors.New("all of it was sent")
 		for what, open := range map[string]func(context.Context, *grpc.ClientConn) (func() error, error){
 			"an export": func(ctx context.Context, conn *grpc.ClientConn) (func() error, error) {
-				s, err := wirepb.NewBoardClient(conn).Export(ctx, &wirepb.ExportRequest{Board: "default"})
+				s, err := wirepb.NewBoardClient(conn).Export(atNewestLevel(ctx), &wirepb.ExportRequest{Board: "default"})
 				return func() error { _, err := s.Recv(); return err }, err
 			},
 			"a snapshot": func(ctx context.Context, conn *grpc.ClientConn) (func() error, error) {
-				s, err := wirepb.NewClusterClient(conn).Snapshot(ctx, &wirepb.SnapshotRequest{})
+				s, err := wirepb.NewClusterClient(conn).Snapshot(atNewestLevel(ctx), &wirepb.SnapshotRequest{})
 				return func() error { _, err := s.Recv(); return err }, err
 			},
 			"a watch": func(ctx context.Context, conn *grpc.ClientConn) (func() error, error) {

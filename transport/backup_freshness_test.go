@@ -62,7 +62,7 @@ func TestABackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
 		}
 
 		// A released client asks for the snapshot and nothing else.
-		chunks, err := receiveAll(wirepb.NewClusterClient(c.Conn("client", cutOff)).Snapshot(clustertest.As(t.Context(), "op"), &wirepb.SnapshotRequest{}))
+		chunks, err := receiveAll(wirepb.NewClusterClient(c.Conn("client", cutOff)).Snapshot(clustertest.As(atNewestLevel(t.Context()), "op"), &wirepb.SnapshotRequest{}))
 		if len(chunks) > 0 || err == nil || detail(t, err).Code != boardpb.Code_CODE_UNAVAILABLE {
 			t.Errorf("the lone node sent %d chunks: %v", len(chunks), err)
 		}

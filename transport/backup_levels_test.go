@@ -2,6 +2,7 @@ package transport_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -83,4 +84,9 @@ func TestAClientOfALowerLevelGetsNoBackupButCanDescribe(t *testing.T) {
 		}
 		backUpWithClient(t, c)
 	})
+}
+
+// atNewestLevel states the level that a caller needs in order to get a backup.
+func atNewestLevel(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "raftboard-level", strconv.Itoa(fsm.MaxLevel))
 }

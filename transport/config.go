@@ -181,6 +181,10 @@ func (c *Config) Validate() error {
 	case c.MaxFeatureLevel > fsm.MaxLevel:
 		return wrong("max-feature-level", fmt.Sprintf("this binary knows the feature levels 1 to %d, not %d", fsm.MaxLevel, c.MaxFeatureLevel),
 			"give the level that `raftboard status` shows, or leave the flag out")
+	case c.MaxFeatureLevel > 0 && c.MaxFeatureLevel < node.LowestServedLevel:
+		return wrong("max-feature-level", fmt.Sprintf("this release serves no board below feature level %d, so it cannot be held at level %d",
+			node.LowestServedLevel, c.MaxFeatureLevel),
+			"remove the flag or RAFTBOARD_MAX_FEATURE_LEVEL; a cluster at a lower level upgrades by stopping all nodes (docs/upgrade.md)")
 	case c.Nonvoter && c.BootstrapExpect > 0:
 		return wrong("nonvoter", "a founding node has a vote", "leave --bootstrap-expect out to join without one")
 	}

@@ -387,17 +387,6 @@ func TestTheSecretOfAJoinStringOpensNothingElse(t *testing.T) {
 	})
 }
 
-func TestJoinStringsNeedFeatureLevel3(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		e := foundEnrolled(t, 1, func(c *transport.Config) { c.MaxFeatureLevel = 2 })
-		if _, err := e.local(0).InviteNode(t.Context(), 0); !errors.Is(err, client.ErrNotActive) {
-			t.Errorf("got %v, want not_active", err)
-		}
-		e.holderOf(e.loginString(0), invite.Login)
-	})
-}
-
 func TestATokenExpiresOnAnIdleCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

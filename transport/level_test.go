@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/fsm"
-	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
@@ -58,73 +58,16 @@ func TestANewClusterRaisesItsLevelInItsFirstEntry(t *testing.T) {
 	})
 }
 
-// The released binary of level 2 goes on after a step from level 1 to level 3, which it takes for a refused command.
-func TestTheLevelRisesOneAtATime(t *testing.T) {
-	t.Parallel()
-	for _, hold := range []uint32{0, 1} {
-		bubble(t, func(t *testing.T) {
-			var reached atomic.Uint32
-			c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) {
-				cfg.MaxFeatureLevel = hold
-				cfg.Trace = func(r fsm.TraceRecord) {
-					if level := r.Command.GetLevel().GetLevel(); level > 0 && level > max(reached.Swap(level), 1)+1 {
-						t.Errorf("entry %d skips a level on its way to %d", r.Index, level)
-					}
-				}
-			}})
-			c.Kill(0)
-			hold = 0
-			c.Restart(0)
-			(&heldCluster{Cluster: c, t: t}).settlesAt(fsm.MaxLevel)
-		})
-	}
-}
-
-func TestTheLevelRisesAsFarAsTheLowestHoldAllows(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		c := startHeld(t, map[int]uint32{1: 2, 2: 1})
-		c.settlesAt(1)
-		c.restartWith(2, 0)
-		c.settlesAt(2)
-		limited := &boardpb.Command{Board: "default", Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/a", MaxAttempts: 2}}}
-		r := newParticipant(t, lines(c.Cluster), "w1", c.Follower()).do(limited)
-		if r.Code != boardpb.Code_CODE_NOT_ACTIVE || r.Limit != 3 || !strings.Contains(r.Hint, "restart "+c.Members[1].Name+" with") {
-			t.Errorf("at level 2: %v", r)
-		}
-		c.restartWith(1, 0)
-		c.settlesAt(fsm.MaxLevel)
-	})
-}
-
-func TestOneNodeHoldsTheLevelAndTheRefusalNamesIt(t *testing.T) {
-	t.Parallel()
-	bubble(t, func(t *testing.T) {
-		c := startHeld(t, map[int]uint32{2: 1})
-		c.settlesAt(1)
-		park := &boardpb.Command{Board: "default", Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: "claims/a", Generation: 1, Park: true}}}
-		worker := newParticipant(t, lines(c.Cluster), "w1", c.Follower())
-		if r := worker.do(park); r.Code != boardpb.Code_CODE_NOT_ACTIVE || !strings.Contains(r.Hint, "restart "+c.Members[2].Name+" with") {
-			t.Errorf("at level 1: %v", r)
-		}
-		c.restartWith(2, 0)
-		c.settlesAt(fsm.MaxLevel)
-		if r := worker.do(park); r.Code == boardpb.Code_CODE_NOT_ACTIVE {
-			t.Errorf("after the rise: %v", r)
-		}
-	})
-}
-
 func TestAStaleRecordDoesNotRaiseTheLevel(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		c := startHeld(t, map[int]uint32{2: 1})
-		c.settlesAt(1)
+		c := startHeld(t, map[int]uint32{2: state.Level6})
+		c.settlesAt(state.Level6)
 		c.Kill(0) // its record still allows the higher level
 		c.restartWith(2, 0)
-		c.settlesAt(1)
-		c.restartWith(0, 1)
-		c.settlesAt(1)
+		c.settlesAt(state.Level6)
+		c.restartWith(0, state.Level6)
+		c.settlesAt(state.Level6)
 
 		// The leader now hears the heartbeats of node 0, and has a wrong record of it at every look.
 		stale := c.Members[0].Server.Node().Self()
@@ -135,7 +78,7 @@ func TestAStaleRecordDoesNotRaiseTheLevel(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		c.settlesAt(1)
+		c.settlesAt(state.Level6)
 
 		c.restartWith(0, 0)
 		c.settlesAt(fsm.MaxLevel)
@@ -145,12 +88,12 @@ func TestAStaleRecordDoesNotRaiseTheLevel(t *testing.T) {
 func TestANodeThatJoinsCanHoldTheLevelUntilItIsRemoved(t *testing.T) {
 	t.Parallel()
 	bubble(t, func(t *testing.T) {
-		c := startHeld(t, map[int]uint32{2: 1, 3: 1})
+		c := startHeld(t, map[int]uint32{2: state.Level6, 3: state.Level6})
 		c.Add("joiner")
 		c.restartWith(2, 0)
-		c.settlesAt(1)
+		c.settlesAt(state.Level6)
 		c.Kill(3)
-		c.settlesAt(1)
+		c.settlesAt(state.Level6)
 		operator := wirepb.NewClusterClient(c.Conn("client", c.Leader()))
 		if _, err := operator.Remove(clustertest.As(t.Context(), "op"), &wirepb.RemoveRequest{Id: "joiner"}); err != nil {
 			t.Fatal(err)
@@ -165,11 +108,22 @@ func TestAHoldAfterTheRiseKeepsTheNodeRunningAndIsReported(t *testing.T) {
 		c := startHeld(t, map[int]uint32{})
 		c.settlesAt(fsm.MaxLevel)
 		late := c.Follower()
-		c.restartWith(late, 1)
+		c.restartWith(late, state.Level6)
 		c.settlesAt(fsm.MaxLevel)
 		s, err := wirepb.NewClusterClient(c.Conn("client", late)).Status(clustertest.As(t.Context(), "op"), &wirepb.StatusRequest{})
-		if err != nil || s.Health != "healthy" || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], c.Members[late].Name+" allows feature level 1") {
+		if err != nil || s.Health != "healthy" || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], c.Members[late].Name+" allows feature level 6") {
 			t.Errorf("health %q, warnings %q, error %v", s.GetHealth(), s.GetWarnings(), err)
 		}
+	})
+}
+
+func TestOneNodeHoldsTheLevel(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := startHeld(t, map[int]uint32{2: state.Level6})
+		c.settlesAt(state.Level6)
+		as(t, c.Cluster, "w1", 0).ok(set("claims/a", "1"))
+		c.restartWith(2, 0)
+		c.settlesAt(fsm.MaxLevel)
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 // operator speaks to a node as one.
 func operator(t *testing.T, c *clustertest.Cluster, i int) (wirepb.ClusterClient, context.Context) {
-	return wirepb.NewClusterClient(c.Conn("client", i)), clustertest.As(t.Context(), "op")
+	return wirepb.NewClusterClient(c.Conn("client", i)), clustertest.As(atNewestLevel(t.Context()), "op")
 }
 
 func clusterStatus(t *testing.T, c *clustertest.Cluster, i int) *wirepb.StatusResponse {

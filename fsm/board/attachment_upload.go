@@ -6,7 +6,6 @@ import (
 	"raftboard/fsm/internal/stored"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/attachname"
 )
 
@@ -83,11 +82,6 @@ func roomForUpload(s *state.State, o *boardpb.UploadBegin) *boardpb.Result {
 
 // MayUpload refuses an actor who could attach no file on a board, or returns nil.
 func MayUpload(v *state.View, actor *boardpb.Actor, boardName, incarnation string) *boardpb.Result {
-	if level := v.Cluster().Level; level < state.Level4 {
-		return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: state.Level4,
-			Message: "attachments need feature level 4, which the cluster has not reached"},
-			hint.New("upgrade all nodes; {status} shows which ones hold the level back"))
-	}
 	// An empty work batch stands for any write here, because it names no key.
 	write := &boardpb.Command{Board: boardName, Actor: actor, Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{}}}
 	r := cmp.Or(checkNamed("board", clip(boardName)), MayAct(v.Cluster(), write), Permit(write))

@@ -66,7 +66,7 @@ func (u *upload) progress() *wirepb.UploadResponse {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	r := &wirepb.UploadResponse{Accepted: u.accepted, Stored: u.stored, Received: u.received, Attachment: u.file}
-	r.TakesExecutable = u.file != nil && u.s.node().View().Cluster().Level >= state.Level5
+	r.TakesExecutable = u.file != nil
 	if u.checkpoint != "" {
 		r.Resume = u.at.upload + "." + u.checkpoint
 	}

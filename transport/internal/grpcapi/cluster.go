@@ -113,6 +113,16 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 	}
 }
 
+// ifServed makes an action fail on a cluster that does not serve its boards yet.
+func (f *ClusterFace) ifServed(act func(context.Context, *node.Node) error) func(context.Context, *node.Node) error {
+	return func(ctx context.Context, n *node.Node) error {
+		if _, refused := f.Service.ServedView(ctx, n, n.View()); refused != nil {
+			return &node.Refused{Result: refused}
+		}
+		return act(ctx, n)
+	}
+}
+
 // logAct leaves the only trace of who changed the members or the leader: the replicated log does not hold that.
 func (f *ClusterFace) logAct(actor *boardpb.Actor, act, target string) {
 	f.Logger.Info("an operator acts on the cluster", "act", act, "node", refusal.Clip(target, 64), "by", actor.Principal, "acting_for", actor.ActingFor)
@@ -186,7 +196,7 @@ func (f *ClusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wir
 	answer := &wirepb.AddResponse{Message: fmt.Sprintf(
 		"the name %s may be used again: start the node with an empty --data-dir and --join", request.Name)}
 	return answer, onLeader(ctx, f, wirepb.Cluster_Add_FullMethodName, request.Name, wirepb.ClusterClient.Add, request,
-		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) })
+		f.ifServed(func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) }))
 }
 
 func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
@@ -209,13 +219,13 @@ func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest)
 func (f *ClusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
 	answer := &wirepb.PromoteResponse{Message: fmt.Sprintf("node %s has a vote", request.Id)}
 	return answer, onLeader(ctx, f, wirepb.Cluster_Promote_FullMethodName, request.Id, wirepb.ClusterClient.Promote, request,
-		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) })
+		f.ifServed(func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) }))
 }
 
 func (f *ClusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
 	answer := &wirepb.DemoteResponse{Message: fmt.Sprintf("node %s has no vote any more; it still follows", request.Id)}
 	return answer, onLeader(ctx, f, wirepb.Cluster_Demote_FullMethodName, request.Id, wirepb.ClusterClient.Demote, request,
-		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) })
+		f.ifServed(func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) }))
 }
 
 // StepDown hands the leadership over. A transfer may fail; the answer is what happened.
@@ -229,7 +239,7 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	err = f.tryOnLeader(ctx, actor,
-		func(ctx context.Context, n *node.Node) error { return n.StepDown(ctx, request.To) },
+		f.ifServed(func(ctx context.Context, n *node.Node) error { return n.StepDown(ctx, request.To) }),
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
 			answer, err = c.StepDown(ctx, request)
 			return err
@@ -262,15 +272,12 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 			return nil, err
 		}
 	}
-	view, refused := f.Service.View(ctx, n, node.Consistency{})
+	view, refused := f.Service.ViewAtAnyLevel(ctx, n, node.Consistency{}) // the client of 0.6.0 reads the settings before a backup
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	settings := &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view), Disk: query.DiskBudget(view)}
-	if settings.Level >= state.Level4 {
-		settings.AttachmentGraceMs = view.AttachmentGraceMs()
-	}
-	return settings, nil
+	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view),
+		Disk: query.DiskBudget(view), AttachmentGraceMs: view.AttachmentGraceMs()}, nil
 }
 
 // Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.

@@ -62,7 +62,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 	refused := service.CheckFromClient(cmd)
 	if refused == nil {
 		cmd.Actor = c.actor
-		if c.knowsAttachments && s.MayClaimAttachments(cmd) {
+		if c.knowsAttachments && service.MayClaim(cmd) {
 			cmd.TakesAttachments = true
 		}
 		if !isLeader { // on the leader, Enqueue makes this check

@@ -80,11 +80,6 @@ func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *
 		return c.port.Service.FailedRead(refused)
 	}
 	began := time.Now()
-	if own.GetDescribe() != nil {
-		// A description includes the board's checksum. The node would otherwise take the gateway for an old client, and walk the
-		// whole board to compute that checksum as feature level 1 defines it.
-		ctx = atNewestLevel(ctx)
-	}
 	answer := c.port.Service.Read(ctx, c.actor, own)
 	c.port.Metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
 	return proto.CloneOf(answer) // it points into the state

@@ -24,28 +24,25 @@ func TestHowManyOfFiveVotersMayFail(t *testing.T) {
 		want    int
 		warning string
 	}{
-		"nothing is measured":           {change: func(nodes) {}, want: 2},
-		"one broken link":               {change: func(n nodes) { link(n[0], 0, n[1]) }, want: 2, warning: "n0 cannot reach"},
-		"two of one node":               {change: func(n nodes) { link(n[0], 0, n[1:3]...) }, want: 1, warning: "n0 cannot reach"},
-		"a single hub":                  {change: func(n nodes) { link(n[0], 0, n[2:4]...); link(n[1], 0, n[2:4]...) }, warning: "n0 and n1 cannot reach"},
-		"far behind":                    {change: func(n nodes) { n[0].LastLog = 1000 }, want: 1, warning: "n0 lacks 4000"},
-		"a snapshot arrives":            {change: func(n nodes) { n[0].Ready, n[0].Condition = false, receivingSnapshot }, want: 1},
-		"an older node gets a snapshot": {change: func(n nodes) { n[0].Ready, n[0].Note = false, "catching up: received 5 %" }, want: 1},
-		"an older node catches up":      {change: func(n nodes) { n[0].Ready, n[0].Note = false, "catching up: entry 1 of 2" }, want: 2},
-		"the condition decides":         {change: func(n nodes) { n[0].Ready, n[0].Condition, n[0].Note = false, replaying, "other words" }, want: 2},
-		"stopping":                      {change: func(n nodes) { n[0].Ready, n[0].Note = false, "this node is stopping" }, want: 1},
-		"far":                           {change: func(n nodes) { link(n[0], 400, n[1:]...) }, want: 2},
-		"too far":                       {change: func(n nodes) { link(n[0], 1200, n[1:]...) }, want: 1, warning: "with --leader-lease-timeout 4s"},
+		"nothing is measured":   {change: func(nodes) {}, want: 2},
+		"one broken link":       {change: func(n nodes) { link(n[0], 0, n[1]) }, want: 2, warning: "n0 cannot reach"},
+		"two of one node":       {change: func(n nodes) { link(n[0], 0, n[1:3]...) }, want: 1, warning: "n0 cannot reach"},
+		"a single hub":          {change: func(n nodes) { link(n[0], 0, n[2:4]...); link(n[1], 0, n[2:4]...) }, warning: "n0 and n1 cannot reach"},
+		"far behind":            {change: func(n nodes) { n[0].LastLog = 1000 }, want: 1, warning: "n0 lacks 4000"},
+		"a snapshot arrives":    {change: func(n nodes) { n[0].Ready, n[0].Condition = false, receivingSnapshot }, want: 1},
+		"the condition decides": {change: func(n nodes) { n[0].Ready, n[0].Condition, n[0].Note = false, replaying, "other words" }, want: 2},
+		"stopping":              {change: func(n nodes) { n[0].Ready, n[0].Condition = false, outOfService }, want: 1},
+		"far":                   {change: func(n nodes) { link(n[0], 400, n[1:]...) }, want: 2},
+		"too far":               {change: func(n nodes) { link(n[0], 1200, n[1:]...) }, want: 1, warning: "with --leader-lease-timeout 4s"},
 		"a short heartbeat": {change: func(n nodes) { link(n[0], 400, n[1:]...) }, timing: node.Timing{Heartbeat: time.Second / 2},
 			want: 1, warning: "--heartbeat-timeout 500ms"},
 	} {
 		q := quorum{voters: 5, expected: 5000, timingOf: func(string) node.Timing { return c.timing }}
 		for i := range q.voters {
 			id := fmt.Sprint("n", i)
-			q.nodes = append(q.nodes, &wirepb.NodeState{Id: id, Name: id, Suffrage: "voter", Ready: true, LastLog: 5000, UptimeMs: 60_000})
+			q.nodes = append(q.nodes, &wirepb.NodeState{Id: id, Name: id, Suffrage: "voter", Ready: true, Condition: well, LastLog: 5000, UptimeMs: 60_000})
 		}
 		c.change(q.nodes)
-		readOlderNote(q.nodes[0])
 		if all := strings.Join(q.warnings(), "\n"); q.canLose() != c.want || !strings.Contains(all, c.warning) || c.warning == "" && all != "" {
 			t.Errorf("%s: it can lose %d, and warns %q", name, q.canLose(), all)
 		}

@@ -22,9 +22,6 @@ func (s *Monitor) wall() time.Time {
 // other node read its clock (wallMs) at some moment between asked and answered. Only the distance from that interval counts, so a
 // slow answer never looks like skew.
 func clockAhead(asked, answered time.Time, wallMs int64) int64 {
-	if wallMs == 0 { // an older binary does not report its clock
-		return 0
-	}
 	return max(0, wallMs-answered.UnixMilli()) + min(0, wallMs-asked.UnixMilli())
 }
 

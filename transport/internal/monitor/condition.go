@@ -1,8 +1,6 @@
 package monitor
 
 import (
-	"strings"
-
 	"raftboard/internal/errors/notready"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
@@ -50,32 +48,4 @@ func (s *Monitor) remark(own node.Status) (wirepb.NodeCondition, string) {
 // isBehind tells whether a node is unready because it has yet to receive or apply the log, and not for lack of a majority.
 func isBehind(c wirepb.NodeCondition) bool {
 	return c == catchingUp || c == behindLeader || c == receivingSnapshot || c == replaying
-}
-
-// readOlderNote derives Condition and ToldToStop from the text of a node's note. Nodes before version 0.5.0 send only that text.
-func readOlderNote(n *wirepb.NodeState) {
-	if n.Condition != wirepb.NodeCondition_NODE_CONDITION_UNSPECIFIED {
-		return
-	}
-	n.ToldToStop = strings.HasSuffix(n.Note, "was told to stop")
-	switch begins := func(words string) bool { return strings.HasPrefix(n.Note, words) }; {
-	case begins("catching up: received"):
-		n.Condition = receivingSnapshot
-	case begins("catching up: entry") && strings.HasSuffix(n.Note, "are not"):
-		n.Condition = behindLeader
-	case begins("catching up"):
-		n.Condition = catchingUp
-	case begins("no leader"), begins("elected"), begins("not a member"):
-		n.Condition = awaitsLeader
-	case begins("lacks acknowledged writes"):
-		n.Condition = lostWrites
-	case begins("started from older data"):
-		n.Condition = skippedSnapshot
-	case begins("joined with --bootstrap-expect"):
-		n.Condition = surplusVoter
-	case n.Ready:
-		n.Condition = well
-	default:
-		n.Condition = outOfService
-	}
 }

@@ -127,6 +127,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 		answer.CanLose = uint32(q.canLose())
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
+			unservedWarnings(view.Cluster(), n.Ready() == nil),
 			budgetWarnings(answer.Memory, answer.Boards), diskWarnings(answer.Disk, answer.Boards, answer.Nodes),
 			stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes))
 	}
@@ -201,7 +202,6 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 	asked := s.wall()
 	state, err := s.Links.State(ctx, id)
 	if err == nil {
-		readOlderNote(state)
 		state.ClockAheadMs = clockAhead(asked, s.wall(), state.WallMs)
 		return state
 	}

@@ -13,8 +13,7 @@ import (
 // A node that is told to stop can wait until the cluster can spare its vote. This file decides when that is.
 
 const (
-	// toldToStopNote is appended to the status note of a node that waits in AwaitSpare. Nodes before version 0.5.0 look for this
-	// text, and then do not count on that node's vote.
+	// toldToStopNote is appended to the status note of a node that waits in AwaitSpare.
 	toldToStopNote = "was told to stop"
 
 	spareEvery = 500 * time.Millisecond

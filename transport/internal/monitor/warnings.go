@@ -2,11 +2,13 @@ package monitor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -64,4 +66,13 @@ func levelWarnings(cluster *boardpb.ClusterRecord) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// unservedWarnings says what keeps a cluster from serving its boards. A node that is not ready cannot tell, because it may be
+// replaying the old part of its log.
+func unservedWarnings(cluster *boardpb.ClusterRecord, isReady bool) []string {
+	if refused, is := errors.AsType[*node.Refused](node.CheckServed(cluster)); is && isReady {
+		return []string{refused.Result.Message + ": " + refused.Result.Hint}
+	}
+	return nil
 }

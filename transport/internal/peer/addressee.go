@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -28,7 +27,7 @@ func (a addressee) GetRequestMetadata(context.Context, ...string) (map[string]st
 
 func (addressee) RequireTransportSecurity() bool { return false }
 
-// checkAddressee refuses a call that is meant for another node. Older binaries name none.
+// checkAddressee refuses a call that is meant for another node.
 func (e *Enlistment) checkAddressee(ctx context.Context) error {
 	if to := metadata.ValueFromIncomingContext(ctx, addresseeHeader); len(to) > 0 && to[0] != e.member.Self.Id {
 		return status.Errorf(codes.FailedPrecondition, wrongAddressee, e.member.Self.Name)
@@ -36,8 +35,7 @@ func (e *Enlistment) checkAddressee(ctx context.Context) error {
 	return nil
 }
 
-// State asks a node for its row of the status. It checks who answers, because older binaries
-// ignore addresseeHeader.
+// State asks a node for its row of the status.
 func (p *Links) State(ctx context.Context, id string) (*wirepb.NodeState, error) {
 	peer, err := p.to(id)
 	if err != nil {
@@ -48,9 +46,6 @@ func (p *Links) State(ctx context.Context, id string) (*wirepb.NodeState, error)
 	answer, err := peer.NodeStatus(p.withIdentity(ctx), &wirepb.NodeStatusRequest{UptimeMs: time.Since(p.started).Milliseconds()})
 	if err != nil {
 		return nil, err
-	}
-	if answer.State.GetId() != id {
-		return nil, fmt.Errorf(wrongAddressee, answer.State.GetName())
 	}
 	return answer.State, nil
 }

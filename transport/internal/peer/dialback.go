@@ -22,7 +22,7 @@ import (
 // sourceHeader goes with a request to join that a follower passes on to the leader. It holds the host that the request came from.
 const sourceHeader = "raftboard-source"
 
-// sourceOf is the host that a join came from. It is "" if a node of an older release has passed the join on.
+// sourceOf is the host that a join came from.
 func sourceOf(ctx context.Context) string {
 	if auth.PassedOn(ctx) {
 		return refusal.Clip(strings.Join(metadata.ValueFromIncomingContext(ctx, sourceHeader), ""), 64)

@@ -46,6 +46,9 @@ func greet(conn net.Conn, hello *wirepb.HelloRequest) (*wirepb.HelloResponse, er
 	if id := answer.GetNode().GetId(); id != hello.To {
 		return nil, fmt.Errorf("reached node %s, wanted %s", refusal.Clip(id, 64), hello.To)
 	}
+	if why := tooOld(answer.Node); why != "" {
+		return nil, errors.New(why)
+	}
 	return answer, conn.SetDeadline(time.Time{})
 }
 

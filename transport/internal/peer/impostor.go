@@ -72,7 +72,7 @@ func (e *Enlistment) answersAs(ctx context.Context, addr string, n *boardpb.Node
 // process gave the answer itself, or the answer is a refusal that lists it among its nodes.
 func (e *Enlistment) rivalOf(a helloAnswer) string {
 	if n := a.hello.GetNode(); n.GetId() == e.self.Id {
-		isOtherProcess := a.process != "" && a.process != e.process // older binaries do not say
+		isOtherProcess := a.process != e.process
 		if a.hello.ClusterId != "" && (!sameAddrs(n, e.self) || isOtherProcess) {
 			return a.addr
 		}

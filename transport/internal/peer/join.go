@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -260,8 +262,7 @@ func (e *Enlistment) current(member *boardpb.Node, answers []helloAnswer) *board
 	return member
 }
 
-// offerIntent offers the intent to a member, and returns nil once that very member has accepted. It first checks with a Hello who
-// answers at the address, because older binaries ignore the header that says which node a call is for.
+// offerIntent offers the intent to a member, and returns nil once that very member has accepted.
 func (e *Enlistment) offerIntent(ctx context.Context, member *boardpb.Node, request *wirepb.IntentRequest) error {
 	peer, err := e.peer(member.GrpcAddr)
 	if err != nil {
@@ -269,16 +270,12 @@ func (e *Enlistment) offerIntent(ctx context.Context, member *boardpb.Node, requ
 	}
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	hello, err := peer.Hello(ctx, e.ownHello())
-	if err != nil {
-		return err
-	}
-	if hello.GetNode().GetId() != member.Id {
-		return fmt.Errorf(wrongAddressee+"; check its --advertise and --data-dir", hello.GetNode().GetName())
-	}
 	answer, err := peer.Intent(ctx, request, grpc.PerRPCCredentials(addressee(member.Id)))
 	if err == nil && !answer.Accepted {
 		return errors.New(answer.Why)
+	}
+	if status.Code(err) == codes.FailedPrecondition {
+		return fmt.Errorf("%s; check its --advertise and --data-dir", status.Convert(err).Message())
 	}
 	return err
 }
@@ -351,6 +348,7 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 				e.logger.Debug("no answer to hello", "addr", addr, "error", err)
 				return
 			}
+			hello.Refused = cmp.Or(hello.Refused, tooOld(hello.Node)) // an old node does not know that it must refuse
 			found[i] = helloAnswer{addr, hello, strings.Join(head.Get(processHdr), "")}
 		})
 	}

@@ -36,8 +36,7 @@ func (p *Links) noteGreeting(id string, t *wirepb.Timing) {
 	p.greetings[id] = g
 }
 
-// Timing returns the Raft timeouts that another member's flags have set; the others are zero. A member of an older release
-// reports all three, because it never chooses them itself.
+// Timing returns the Raft timeouts that another member's flags have set; the others are zero.
 func (p *Links) Timing(id string) (t node.Timing, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -82,6 +83,8 @@ func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloReque
 	case caller.Name == e.self.Name && caller.Id != e.self.Id:
 		answer.Refused = fmt.Sprintf("the name %s is held by node %s; if that is gone for good, run `raftboard node remove %s`",
 			e.self.Name, e.self.Id, e.self.Id)
+	case caller.MaxLevel > 0: // a node that only asks who answers here states no level
+		answer.Refused = tooOld(caller)
 	}
 	if answer.Refused != "" {
 		return answer
@@ -173,6 +176,8 @@ func (f *Handler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 	switch {
 	case request.GetNode().GetId() == "" || request.GetNode().GetName() == "":
 		return refusal.BadField("node", "a node that joins needs an id and a name", "")
+	case tooOld(request.Node) != "":
+		return refusal.New(boardpb.Code_CODE_NOT_ACTIVE, tooOld(request.Node), "start it with a newer binary")
 	case request.Node.RaftAddr == "" || request.Node.GrpcAddr == "":
 		return refusal.BadField("node", "a node that joins must say where it is reached", "set --advertise")
 	case (wire.Wildcard(e.self.GrpcAddr) || wire.Wildcard(e.self.RaftAddr)) && e.member.NodeByID(request.Node.Id) == nil:
@@ -247,6 +252,7 @@ func (e *Enlistment) admit(ctx context.Context, n func() *node.Node) func(*wirep
 			answer.Refused = fmt.Sprintf("node %s was removed from this cluster; start it with an empty --data-dir to join as a new member",
 				refusal.Clip(caller.Id, 64))
 		}
+		answer.Refused = cmp.Or(answer.Refused, tooOld(caller))
 		if answer.Refused == "" {
 			ctx, cancel := context.WithTimeout(ctx, limits.HandshakeTimeout)
 			defer cancel()

@@ -151,11 +151,6 @@ func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 
 // Digest asks a node for the checksum that its state had after the log entry at index.
 func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error) {
-	// State checks that the right node is at the address. An older binary would answer Digest even if the call is for another
-	// node.
-	if _, err := a.links.State(ctx, nodeID); err != nil {
-		return sum, false, err
-	}
 	peer, err := a.links.to(nodeID)
 	if err != nil {
 		return sum, false, err

@@ -26,7 +26,7 @@ func layer(t *testing.T, id, cluster string) *streamLayer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	self := &boardpb.Node{Id: id, Name: "name-" + id, RaftAddr: l.Addr().String(), GrpcAddr: "grpc-" + id}
+	self := &boardpb.Node{Id: id, Name: "name-" + id, RaftAddr: l.Addr().String(), GrpcAddr: "grpc-" + id, MaxLevel: boardpb.MaxLevel}
 	s := newStreamLayer(streamLayerConfig{
 		id: id, listener: l,
 		dial: func(ctx context.Context, addr string) (net.Conn, error) {

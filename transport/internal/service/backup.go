@@ -16,9 +16,9 @@ import (
 // its log as it had before.
 func (s *Service) BackupView(ctx context.Context, n *node.Node, stale bool) (*state.View, *boardpb.Result) {
 	if stale {
-		return s.View(ctx, n, node.Consistency{Kind: node.Stale})
+		return s.ViewAtAnyLevel(ctx, n, node.Consistency{Kind: node.Stale})
 	}
-	view, refused := s.View(ctx, n, node.Consistency{})
+	view, refused := s.ViewAtAnyLevel(ctx, n, node.Consistency{})
 	if refused != nil && refused.Code == boardpb.Code_CODE_UNAVAILABLE {
 		refused.ExplainUnconfirmedBackup()
 	}

@@ -42,6 +42,9 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused != nil {
 		return refused
 	}
+	if view, refused = s.ServedView(ctx, n, view); refused != nil {
+		return refused
+	}
 	if refused := board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Whole: true}); refused != nil {
 		return refused
 	}

@@ -106,8 +106,34 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 	return answer
 }
 
-// View returns a View with the consistency asked for. It waits for a leader and a majority for at most limits.UnavailableAfter.
+// View is ViewAtAnyLevel for the boards of a cluster that serves them.
 func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
+	view, refused := s.ViewAtAnyLevel(ctx, n, want)
+	if refused != nil {
+		return nil, refused
+	}
+	return s.ServedView(ctx, n, view)
+}
+
+// ServedView returns the View if its feature level is one at which boards are served. A lower level may only mean that this node
+// is behind, so a current View then decides, and takes its place.
+func (s *Service) ServedView(ctx context.Context, n *node.Node, view *state.View) (*state.View, *boardpb.Result) {
+	if view.Cluster().Level >= node.LowestServedLevel {
+		return view, nil
+	}
+	view, refused := s.ViewAtAnyLevel(ctx, n, node.Consistency{})
+	if refused != nil {
+		return nil, refused
+	}
+	if err := node.CheckServed(view.Cluster()); err != nil {
+		return nil, refusal.ResultOf(err)
+	}
+	return view, nil
+}
+
+// ViewAtAnyLevel returns a View with the consistency asked for. It waits for a leader and a majority for at most
+// limits.UnavailableAfter.
+func (s *Service) ViewAtAnyLevel(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
 	began := time.Now()
 	// The time limit goes into want and not into a new context, so that a read which need not wait starts no timer.
 	want.Within = limits.UnavailableAfter

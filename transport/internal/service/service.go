@@ -74,7 +74,7 @@ const WaitForLeader = 100 * time.Millisecond
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	c := request.GetCommand()
 	dropOverlappedDefaults(c)
-	if s.MayClaimAttachments(c) && query.KnowsAttachments(ctx) {
+	if MayClaim(c) && query.KnowsAttachments(ctx) {
 		c.TakesAttachments = true
 	}
 	var answer *wirepb.ApplyResponse
@@ -93,16 +93,11 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	return answer
 }
 
-// MayClaimAttachments tells whether a command may claim an item, on a cluster whose items can have attached files. Apply sets
-// TakesAttachments in such a command if its caller can handle those files.
-func (s *Service) MayClaimAttachments(c *boardpb.Command) bool {
-	claims := c.GetClaim() != nil || c.GetClaimNext() != nil || c.GetComplete().GetNext() != nil || c.GetWorkBatch() != nil ||
+// MayClaim tells whether a command may claim an item. Apply sets TakesAttachments in such a command if its caller can handle
+// attached files.
+func MayClaim(c *boardpb.Command) bool {
+	return c.GetClaim() != nil || c.GetClaimNext() != nil || c.GetComplete().GetNext() != nil || c.GetWorkBatch() != nil ||
 		slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return op.GetClaim() != nil })
-	if !claims {
-		return false
-	}
-	n := s.member.Node.Load()
-	return n != nil && n.View().Cluster().Level >= state.Level4
 }
 
 // applyNow proposes a command and returns its first result, even if that says that the command waits on the board. The call

@@ -30,6 +30,7 @@ const (
 
 // watchService is what watches need of the service: linearizable Views, read receipts, and recovery from panics.
 type watchService interface {
+	ServedView(context.Context, *node.Node, *state.View) (*state.View, *boardpb.Result)
 	View(context.Context, *node.Node, node.Consistency) (*state.View, *boardpb.Result)
 	ReadMessage(ctx context.Context, n *node.Node, board string, actor *boardpb.Actor, m *wirepb.WatchResponse)
 	Survives(func() *boardpb.Result) *boardpb.Result
@@ -150,6 +151,9 @@ func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wire
 		view, refused = s.Service.View(ctx, n, node.Consistency{Board: request.Board})
 	default:
 		return nil, nil, refusal.BadField("start", "a watch needs a start: from_rev, snapshot or now", "give one of them")
+	}
+	if refused == nil {
+		view, refused = s.Service.ServedView(ctx, n, view)
 	}
 	if refused != nil {
 		return nil, nil, refused

@@ -169,7 +169,7 @@ func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boa
 }
 
 // checkLevel refuses a saved board whose records a cluster at this level cannot store. The nodes
-// would refuse it too, but only after the upload, and older ones would call the file damaged.
+// would refuse it too, but only after the upload.
 func checkLevel(file savedFile, boards []*storedBoard, level uint32) error {
 	if level >= fsm.MaxLevel {
 		return nil

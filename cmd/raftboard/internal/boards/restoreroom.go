@@ -32,11 +32,8 @@ type budgetForecast struct {
 type restoreForecast struct{ memory, disk budgetForecast }
 
 // forecastRestore predicts the size of all boards after a restore. there holds the cluster's present boards by name, and saved the
-// boards to be restored. Below feature level 3, a cluster has no budgets.
+// boards to be restored.
 func forecastRestore(cluster *boardpb.ClusterRecord, there map[string]*wirepb.BoardRow, saved []*storedBoard) (f restoreForecast) {
-	if cluster.GetLevel() < state.Level3 {
-		return f
-	}
 	f.memory.budget, f.disk.budget = state.BudgetOf(cluster).Bytes, state.DiskBudgetOf(cluster).Bytes
 	f.memory.limit, f.disk.limit = state.RestoreLimits(cluster)
 	staying := maps.Clone(there)

@@ -26,9 +26,6 @@ func (a *app) printRoom(ctx context.Context) error {
 	if err != nil {
 		return cli.Refused(err)
 	}
-	if s.GetMemoryBytes() == 0 && s.GetLiveBytes() > 0 {
-		return cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "this node is too old to say who uses a board's room", "upgrade the nodes")
-	}
 	t := &render.Table{Columns: render.Cols("PRINCIPAL", "NAMESPACE", "SIZE", "RECORDS", "LARGEST KEY", "ITS SIZE"),
 		Title: fmt.Sprintf("BOARD %s   %s   counts %s against the memory budget", a.g.Board, render.Bytes(s.GetLiveBytes()), render.Bytes(s.GetMemoryBytes()))}
 	view := render.View{Table: t}

@@ -9,7 +9,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -39,7 +38,7 @@ raftboard stats --room`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			a.addFlagsToAdvice(ctx, s)
+			a.addFlagsToAdvice(s)
 			o := jsonform.Stats(a.g.Board, read.Rev, s)
 			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{a.g.Board}, Table: statsTable(s, read.Rev)})
 		}})
@@ -132,16 +131,9 @@ func reclaimNote(s *wirepb.StatsAnswer) string {
 }
 
 // addFlagsToAdvice rewrites the node's advice so that the commands in it carry the flags of this call, such as --board. It needs the
-// template of each text, called a wording, which the node sends along. An older node sends none, so this function builds the wording of
-// the advice on removing data itself. Advice without a wording gets a note at its end that names the flags.
-func (a *app) addFlagsToAdvice(ctx context.Context, s *wirepb.StatsAnswer) {
-	wordings := s.GetAdviceWordings()
-	if len(wordings) < len(s.GetAdvice()) {
-		if described, err := a.remote.Describe(ctx); err == nil {
-			wordings = board.AdviseRoom(described.GetHead().GetSettings(), s.GetLiveBytes())
-		}
-	}
+// template of each text, called a wording, which the node sends along. Advice without a wording gets a note at its end that names the flags.
+func (a *app) addFlagsToAdvice(s *wirepb.StatsAnswer) {
 	for i, advice := range s.GetAdvice() {
-		s.Advice[i] = a.console.NodeHint(advice, wordings...)
+		s.Advice[i] = a.console.NodeHint(advice, s.GetAdviceWordings()...)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -114,8 +113,7 @@ func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
 			text = s.GetHealth() + ": " + text
 		}
 		// A leader stays in office for some seconds after it has lost its majority, but it cannot write.
-		olderNodeSays := func(warning string) bool { return strings.HasPrefix(warning, "this node reaches no majority") }
-		if s.GetNoMajority() || slices.ContainsFunc(s.GetWarnings(), olderNodeSays) {
+		if s.GetNoMajority() {
 			level = monitorCrit
 		}
 	default:

@@ -10,7 +10,7 @@ import (
 )
 
 // networkLines returns the lines of status with each node's round-trip times to the others, and the number of recent elections. There
-// are none for a lone node, and for a node of an older release, which reports neither.
+// are none for a lone node.
 func networkLines(s *wirepb.StatusResponse) (lines []string) {
 	names := map[string]string{}
 	for _, n := range s.GetCluster().GetNodes() {
@@ -19,8 +19,6 @@ func networkLines(s *wirepb.StatusResponse) (lines []string) {
 	for _, n := range s.GetNodes() {
 		names[n.GetId()] = n.GetName()
 	}
-	// The number of elections comes from the node that answered. It counts them only if it is new enough to report round trips.
-	countsElections := false
 	for _, n := range s.GetNodes() {
 		var trips []string
 		for _, trip := range n.GetRoundTrips() {
@@ -29,10 +27,9 @@ func networkLines(s *wirepb.StatusResponse) (lines []string) {
 		slices.Sort(trips)
 		if len(trips) > 0 {
 			lines = append(lines, "ROUND TRIP from "+n.GetName()+"   "+strings.Join(trips, "   "))
-			countsElections = countsElections || n.GetId() == s.GetNodeId()
 		}
 	}
-	if countsElections {
+	if len(lines) > 0 {
 		lines = append(lines, fmt.Sprintf("ELECTIONS %d in the last hour", s.GetRecentElections()))
 	}
 	return lines

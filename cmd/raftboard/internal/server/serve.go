@@ -178,7 +178,7 @@ func declareHTTP(fs *pflag.FlagSet, cfg *transport.Config, unset string) {
 
 func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
 	fs.Uint32Var(&cfg.MaxFeatureLevel, "max-feature-level", 0,
-		"hold the cluster at this feature level, so that it can return to an older release (default: no hold)")
+		"hold the cluster at this feature level, so that it can return to the release before; at least 6 (default: no hold)")
 }
 
 // finish checks the flags that package transport does not validate, and derives the settings that were left
