@@ -179,5 +179,8 @@ func WrongStatus(l *boardpb.Lease) *boardpb.Result {
 
 // NotPoster refuses to change somebody else's item.
 func NotPoster(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
+	if !l.Posted { // the key was only claimed, so it has no poster to name
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: l.Key, Field: queueAdmins.name}
+	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: l.Key, Field: fieldPoster, Holder: cmp.Or(Poster(x, l), "somebody else")}
 }

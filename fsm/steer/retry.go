@@ -30,6 +30,12 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
 		dependents: op.Dependents, found: map[string]bool{}, counted: map[string]bool{},
 		exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
+	if !retryIsNarrowerThanUnpark(x) {
+		// A finished claim without a post often guards something that must happen once, so a pattern does not undo it.
+		r.takesUnposted = r.single() || len(op.Items.Keys) > 0
+		// A supervisor gives items another chance, but discards nobody's results or saved steps.
+		r.mayUnpark = state.HasRole(x.Command().Actor, boardpb.Role_ROLE_SUPERVISOR) && !op.Dependents && !op.ForgetSteps
+	}
 	// An earlier step or command may have retried an item and left its dependents, so visit items of any status.
 	r.anyStatus = op.Dependents
 	// Queued items may have saved steps to drop, although their status is not selected. For a single key, Pattern is that key.

@@ -59,6 +59,9 @@ type step struct {
 	isAdmin  bool
 	tally    *boardpb.Tally
 
+	takesUnposted bool // a key that was claimed without a post counts as an item
+	mayUnpark     bool // the caller may change anybody's parked and delayed items
+
 	scanned      int  // keys that were looked at, plus any further work that they took
 	waitsVisited int  // records of jobs' waits that a retry has looked at
 	changes      int  // changes so far, which full limits; a large change counts several times
@@ -92,12 +95,17 @@ func (s *step) names(key string) bool {
 	return found
 }
 
+// isItem tells whether a record, which may be nil, is an item for this command.
+func (s *step) isItem(l *boardpb.Lease) bool {
+	return l.GetPosted() || s.takesUnposted && l != nil && slices.Contains([]boardpb.ItemStatus{done, parked, delayed}, l.Status())
+}
+
 // selects tells whether an item, which may be nil, belongs to the selection.
 func (s *step) selects(l *boardpb.Lease) bool {
 	if s.keepsTimeOf(l) && s.x.Command().GetRetryItems() != nil {
 		return false
 	}
-	if !l.GetPosted() || !slices.Contains(s.statuses, l.Status()) {
+	if !s.isItem(l) || !slices.Contains(s.statuses, l.Status()) {
 		return false
 	}
 	changedSince := s.upToRev != 0 && l.Rev > s.upToRev
@@ -107,7 +115,13 @@ func (s *step) selects(l *boardpb.Lease) bool {
 // mayChange tells whether the caller is an administrator or has posted an item. The poster of a job's item may also
 // cancel the job's children. It may not edit them, because the edited input would pass for what the worker wrote.
 func (s *step) mayChange(l *boardpb.Lease) bool {
-	return s.isAdmin || board.Poster(s.x, l) == board.Caller(s.x) ||
+	if s.isAdmin || s.mayUnpark && (l.Status() == parked || l.Status() == delayed) {
+		return true
+	}
+	if s.takesUnposted && !l.Posted { // its record may still name the poster of an item that was deleted
+		return false
+	}
+	return board.Poster(s.x, l) == board.Caller(s.x) ||
 		s.x.Command().GetCancelItems() != nil && l.Lineage.GetParentPoster() == board.Caller(s.x)
 }
 
@@ -183,9 +197,9 @@ func (s *step) refuse(extraStatus boardpb.ItemStatus) *boardpb.Result {
 	}
 	switch l := s.x.Lease(s.items.Pattern); {
 	// An earlier step has ended the item, and the board's limit on finished items has removed it since.
-	case !l.GetPosted() && s.items.From != "" && s.x.AtLevel(state.Level4):
+	case !s.isItem(l) && s.items.From != "" && s.x.AtLevel(state.Level4):
 		return nil
-	case !l.GetPosted():
+	case !s.isItem(l):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
 		return board.NotPoster(s.x, l)

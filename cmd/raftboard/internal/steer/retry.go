@@ -29,7 +29,8 @@ Done and running items that used a result which is sent back keep it, and retry 
 that result, which are otherwise only marked as outdated. To do that later, leave out --status done.
 A job that has waited for the result is named until it is done. Only --forget-steps redoes it.
 
-` + whoMay,
+A key that was claimed without a post is retried only if you name it. A supervisor may retry anybody's
+parked and delayed items. ` + whoMay,
 		Example: `raftboard post claims/fetch 1
 raftboard run --claim claims/fetch --max-attempts 1 -- false || raftboard retry 'claims/*'
 raftboard run --claim claims/fetch -- true

@@ -245,7 +245,7 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 		if act.verb == "edit" {
 			a.console.Warn("hint: --delay alone passes over the items that have ended")
 		}
-		a.console.Suggest("hint: a key that was claimed without a post is a lock and no item; {claims $pattern --all} lists the keys, "+
+		a.console.Suggest("hint: a pattern passes over keys that were claimed without a post; {claims $pattern --all} lists the keys, "+
 			"and {why KEY} shows what frees one", s.Pattern)
 	default:
 		a.console.Suggest("note: {word $pattern} has no $wanted item; it has $holds", s.Pattern, wanted, holds)

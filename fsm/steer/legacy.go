@@ -1,0 +1,9 @@
+package steer
+
+import "raftboard/fsm/state"
+
+// This file names the rules that only older feature levels have. They stay so that an old log replays as it ran.
+
+// retryIsNarrowerThanUnpark tells whether a retry leaves two cases to the operations unpark and reopen: a supervisor who brings back
+// the items of others, and a key that was claimed without a post.
+func retryIsNarrowerThanUnpark(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
