@@ -42,9 +42,10 @@ func (a *app) lockCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "lock PATH… [-- CMD…]", Short: "Lock files or directories, for a while or for one command",
 		Long: `lock takes all the paths or none. A directory covers what is below it, and the files need not exist.
 Type paths from the working directory. The board stores them from the top of the Git work tree, so
-all checkouts agree. A symbolic link is locked together with its target. A lock stops only those
-who ask for one, or who run "raftboard locks --check". lock exits with 4 if a path is taken, and
-with 124 if --wait runs out.
+all checkouts agree. In a subdirectory, write ./NAME for a new file, and add --literal for a plain
+name. A symbolic link is locked together with its target. A lock stops only those who ask for one,
+or who run "raftboard locks --check". lock exits with 4 if a path is taken, and with 124 if --wait
+runs out.
 
 With CMD, lock renews the lock while CMD runs, unlocks afterwards, and exits with CMD's code. If the
 lock is lost, it stops CMD as run does, and exits with 4. CMD gets RAFTBOARD_LOOP, so that its own
@@ -54,8 +55,8 @@ Without CMD, the lock lasts for --ttl or until "raftboard unlock". It belongs to
 opens unless you give --loop. A second lock under your name is therefore refused like anybody
 else's; to renew the first, repeat it with the --loop that it printed.
 
-Under work and run, the lock is for the item and ends with its lease at the latest. Commands that
-share a loop do not exclude each other; --loop= gives the lock a loop of its own.`,
+Under work and run, the lock is for the item and ends with its lease at the latest. Locks with a CMD
+exclude each other there too. They may take what their job holds, or a lock around them.`,
 		Example: `raftboard lock go.mod go.sum --wait 5m -- echo tidying
 raftboard lock docs --ttl 1h
 raftboard unlock docs`,
@@ -76,7 +77,9 @@ raftboard unlock docs`,
 				return err
 			}
 			if argv == nil {
-				a.noteMissingDashes(args, f.literal)
+				if err := refuseMissingDashes(args, f.literal); err != nil {
+					return err
+				}
 				return a.lock(ctx, paths, f)
 			}
 			path, err := program.Find(argv...)
@@ -94,6 +97,14 @@ raftboard unlock docs`,
 
 // lock takes a lock that outlives this process.
 func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
+	// A "lock -- CMD" of the same loop would give the paths back when it ends, so wait for that.
+	if a.g.Loop != "" {
+		turn, err := a.takeTurn(ctx, a.g.Loop, paths, &f)
+		if isFinal(ctx, err) {
+			return err
+		}
+		defer turn.End()
+	}
 	opts := a.lockOptions(f, handTTL)
 	taker, err := a.newTaker(ctx, opts)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
@@ -21,6 +22,18 @@ import (
 
 // lockAndRun holds the paths for as long as a command runs.
 func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv []string) error {
+	var turn *lockturn.Turn
+	defer func() { turn.End() }() // last, so that the next command finds the paths given back
+	if a.g.Loop != "" {
+		var err error
+		if turn, err = a.takeTurn(ctx, a.g.Loop, paths, &f); isFinal(ctx, err) {
+			return err
+		} else if err != nil {
+			// The board keeps other loops out, wherever they run.
+			a.console.Warn("note: this lock gets a loop of its own, because it cannot take turns with the other commands of %s: %v", a.g.Loop, err)
+			a.g.Loop = ""
+		}
+	}
 	opts := a.lockOptions(f, commandTTL)
 	taker, err := a.newTaker(ctx, opts)
 	if err != nil {
@@ -57,14 +70,16 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 		// lives on, so the new locks must be given back.
 		if a.g.Loop == "" {
 			guard.WatchLoop(h.loop.ID())
+			// Nobody shares the new loop yet. If this fails, the locks inside the command get loops of their own.
+			turn, _ = a.takeTurn(ctx, h.loop.ID(), paths, &lockFlags{})
 		} else {
 			defer a.giveBack(ctx, h.loop, r)
 		}
 	}
-	return a.runHolding(ctx, h, guard, argv)
+	return a.runHolding(ctx, h, turn, guard, argv)
 }
 
-func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv []string) error {
+func (a *app) runHolding(ctx context.Context, h *holding, turn *lockturn.Turn, guard *job.Guard, argv []string) error {
 	if err := h.confirm(ctx); err != nil {
 		return a.notHeld(err, "; the command was not started")
 	}
@@ -73,7 +88,8 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	defer end(nil)
 	go func() { end(h.keep(held)) }()
 
-	env := append(a.remote.QuickConnectionEnv(ctx), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest))
+	env := append(a.remote.QuickConnectionEnv(ctx), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest),
+		lockturn.Variable+"="+turn.File())
 	// The generation inherited from an outer worker belongs to a lease of another loop, so the child must not use it.
 	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") {
 		env = append(env, "RAFTBOARD_GENERATION=")

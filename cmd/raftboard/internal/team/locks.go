@@ -39,7 +39,7 @@ func (a *app) locksCommand() *cobra.Command {
 
 --check lists only the locks of others, and exits with 4 if there is one. It succeeds without
 paths, so that a hook accepts an empty commit. With --loop, or under work, run or lock, "others"
-are all other loops. Otherwise they are all other names.
+are all other loops, and each lock -- CMD that the caller does not run in. Otherwise they are all other names.
 
 --staged adds the files that the next Git commit changes, but not those that a merge brings in
 unchanged. With --check, it also exits with 4 if the lease of work or run, the lock of lock or the
@@ -112,8 +112,11 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 	if f.check { // somebody who only waits holds no lock
 		answer.Waiting = nil
 	}
-	if err := a.printLocks(answer, rev, empty); err != nil || !f.check || len(answer.Locks) == 0 {
+	if err := a.printLocks(answer, rev, empty); err != nil || !f.check {
 		return err
+	}
+	if len(answer.Locks) == 0 {
+		return a.checkTurns(ctx, paths)
 	}
 	first := answer.Locks[0]
 	hint := a.console.Hint("wait until it is unlocked, or ask for it: {send $holder}", first.GetHolder())

@@ -6,48 +6,48 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/worker/workpath"
 )
 
-// noteMistyped warns of a path to lock that is probably a mistake. A locked path need not exist, so it cannot
-// be refused. The path gets a note if it names no file, but would name one if it were split at commas or taken from the top of the work
-// tree.
-func (a *app) noteMistyped(arg string) {
-	if exists(arg) {
-		return
+// refuseAmbiguous refuses a path that would probably lock something else than was meant, and so keep nobody out. A locked path need
+// not exist, so ./ before it always settles the matter.
+func (a *app) refuseAmbiguous(arg string) error {
+	if exists(arg) || saysWhereItStarts(arg) {
+		return nil
 	}
 	if strings.Contains(arg, ",") && slices.ContainsFunc(strings.Split(arg, ","), exists) {
-		a.console.Warn("note: %s counts as one path; put spaces between paths, not commas", render.Safe(arg))
-		return
+		return exitcode.Usagef("put spaces between paths; for a new file of that name, write "+hint.Quote("./"+arg), "%q would count as one path", arg)
 	}
 	if _, is := workpath.RepeatsDir("", arg); is {
 		a.console.Warn("note: %s counts from the top of the work tree, because it begins with the working directory; ./%[1]s counts from here", render.Safe(arg))
-		return
+		return nil
 	}
-	top, found := workpath.Top()
-	if !found || !filepath.IsLocal(arg) || strings.HasPrefix(arg, "./") {
-		return
+	first, _, _ := strings.Cut(filepath.ToSlash(arg), "/")
+	if inSubdirectory := workpath.Resolve("", ".") != "."; inSubdirectory && !exists(first) {
+		return exitcode.Usagef("for a new file in this directory, write "+hint.Quote("./"+arg)+"; for a plain name, or a path from the top, add --literal",
+			"%q does not exist here, and would mean another lock in each directory of the work tree", arg)
 	}
-	// The path was probably typed from the top if it exists there, or if its directory exists only there.
-	if dir := filepath.Dir(arg); exists(filepath.Join(top, arg)) || !exists(dir) && exists(filepath.Join(top, dir)) {
-		a.console.Warn("note: %s means %s here, which does not exist; type paths from the working directory, not from the top of the work tree",
-			render.Safe(arg), render.Safe(workpath.Resolve("", arg)))
-	}
+	return nil
 }
 
-// noteMissingDashes warns if one of the paths of lock seems to be a command that lacks the -- before it.
-func (a *app) noteMissingDashes(args []string, literal bool) {
-	if literal {
-		return
+func saysWhereItStarts(arg string) bool {
+	return !filepath.IsLocal(arg) || strings.HasPrefix(filepath.ToSlash(arg), "./")
+}
+
+// refuseMissingDashes refuses paths among which a command seems to begin, without the -- before it.
+func refuseMissingDashes(args []string, literal bool) error {
+	// A command would begin with the first word that names no file.
+	i := slices.IndexFunc(args[1:], func(arg string) bool { return !exists(arg) })
+	if literal || i < 0 {
+		return nil
 	}
-	for _, arg := range args[1:] {
-		if exists(arg) {
-			continue
-		}
-		if _, err := exec.LookPath(arg); err == nil {
-			a.console.Warn("note: %s counts as a path; to run it as a command, put -- before it", render.Safe(arg))
-		}
-		return // a command would begin with the first word that names no file
+	word := args[1+i]
+	if _, err := exec.LookPath(word); err == nil {
+		return exitcode.Usagef("to run it under the lock, put -- before it; to lock a new file of that name, write "+hint.Quote("./"+word),
+			"%q is a program, and no file here", word)
 	}
+	return nil
 }

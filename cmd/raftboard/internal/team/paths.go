@@ -37,7 +37,9 @@ func (a *app) boardPaths(args []string, literal bool) ([]string, error) {
 				return nil, exitcode.Usagef("name the directory, which covers everything below it; --literal takes the * as it is",
 					"%q names no file, and paths have no wildcards", arg)
 			}
-			a.noteMistyped(arg)
+			if err := a.refuseAmbiguous(arg); err != nil {
+				return nil, err
+			}
 			names = workpath.Names("", arg)
 		}
 		for _, name := range workpath.Composed(names) {

@@ -21,7 +21,7 @@ func (a *app) unlockCommand() *cobra.Command {
 	var force, literal bool
 	c := cli.Leaf(cli.Verb{Use: "unlock PATH…", Short: "End your locks on and below some paths",
 		Long: `With --loop, or under work, run or lock, it ends the locks of that loop. Otherwise it ends all that
-are held under your name. It exits with 4 if it ended nothing and somebody else holds a lock there.`,
+are held under your name. It exits with 4 if it ended nothing and the path stays locked.`,
 		Example: `raftboard lock src/api.go src/api_test.go
 raftboard unlock src`,
 		Args: cobra.MinimumNArgs(1),
@@ -64,13 +64,15 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 	}
 	view := render.View{Object: render.From(jsonform.Unlocked(all)), Names: []string{cli.Num(all.Tally.Changed)},
 		Text: fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)}
-	// all.Locks lists the locks of others that the unlock has met and left alone. The notes are deferred, so that they follow the output.
+	// all.Locks lists the locks of others that the unlock has met and left alone. The note is deferred, so that it follows the output.
 	switch {
 	case all.Tally.Changed == 0 && len(all.Locks) > 0:
 		return a.notYours(ctx, all.Locks)
 	case all.Tally.Changed == 0:
+		if err := a.refuseCovered(ctx, b, paths); err != nil {
+			return err
+		}
 		view.Text = "nothing was unlocked: you hold no lock on or below " + somePaths(paths, len(paths))
-		defer a.mentionCovering(ctx, b, paths)
 	case len(all.Locks) > 0:
 		defer a.console.Warn("note: unlock left %s of others: %s", cli.CountOf(all.Tally.Forbidden, "lock"), inTheWay(all.Locks))
 	}
@@ -87,10 +89,20 @@ func (a *app) notYours(ctx context.Context, locks []*boardpb.PathLock) error {
 	return &exitcode.Refused{Result: r}
 }
 
-// mentionCovering names a lock on a directory above the paths, so that the user does not take "nothing was unlocked" for "it is free".
-// It is only a remark, so it ignores a failed read.
-func (a *app) mentionCovering(ctx context.Context, b *client.Board, paths []string) {
-	if answer, _, _ := readLocks(ctx, b, paths, &wirepb.LocksQuery{}, a.remote.Reading(), 1); len(answer.GetLocks()) > 0 {
-		a.console.Warn("note: %s, and that covers what is below it", inTheWay(answer.GetLocks()))
+// refuseCovered refuses an unlock that has ended nothing because the caller's lock is on a directory above the paths.
+func (a *app) refuseCovered(ctx context.Context, b *client.Board, paths []string) error {
+	answer, _, err := readLocks(ctx, b, paths, &wirepb.LocksQuery{}, a.remote.Reading(), everyLock)
+	if err != nil {
+		return cli.Refused(err)
 	}
+	me, err := a.remote.Me(ctx)
+	// Somebody else may have locked the paths since the unlock.
+	own := slices.DeleteFunc(answer.Locks, func(l *boardpb.PathLock) bool {
+		return l.GetHolder() != me || a.g.Loop != "" && l.GetLoop() != a.g.Loop
+	})
+	if err != nil || len(own) == 0 {
+		return err
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: "nothing was unlocked: " + inTheWay(own) + ", and that covers what is below it",
+		Hint: a.console.Hint("unlock the whole of it: {unlock $path --literal}", own[0].GetPath())}
 }
