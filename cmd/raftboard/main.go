@@ -56,8 +56,10 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, positional []string) error {
 		endOnHangup(cmd, end)
-		a.console.WarnOfDroppedValues(cmd, args)
-		return a.console.Prepare(cmd, positional)
+		if err := a.console.Prepare(cmd, positional); err != nil {
+			return err
+		}
+		return cmp.Or(cli.RefuseDroppedValues(cmd, args), cli.RefuseFlagsInText(cmd, args))
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)

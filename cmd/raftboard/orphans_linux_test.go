@@ -27,7 +27,7 @@ func TestEveryCommandThatStartsProgramsReapsOrphansInAContainer(t *testing.T) {
 	for _, c := range []struct{ line, last string }{
 		{"run --claim claims/a -- sh -c", script},
 		{"lock a -- sh -c", script},
-		{"mutate plan/a -- sh -c", script},
+		{"mutate plan/a --default 0 -- sh -c", script},
 		{"watch --from 1 --count 1 --exec", script},
 		{"serve --auth off --data-dir data --grpc-addr 127.0.0.1:0 --raft-addr 127.0.0.1:0 --admin-addr= --hooks", hooks},
 	} {

@@ -123,7 +123,7 @@ func (a *app) filesCreateCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileCreate{FileCreate: &boardpb.FileCreate{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
+	cli.TextFileFlag(c.Flags(), &file)
 	return c
 }
 
@@ -148,8 +148,8 @@ raftboard files str-replace /shared_memory/todo.md open done`,
 			op := &boardpb.FileStrReplace{Path: args[0], OldStr: old, NewStr: now}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileStrReplace{FileStrReplace: op}})
 		}})
-	c.Flags().StringVar(&oldFile, "old-file", "", "read the old text from this file")
-	c.Flags().StringVar(&newFile, "new-file", "", "read the new text from this file")
+	cli.FileFlag(c.Flags(), &oldFile, "old-file", "read the old text from this file")
+	cli.FileFlag(c.Flags(), &newFile, "new-file", "read the new text from this file")
 	return c
 }
 
@@ -172,7 +172,7 @@ raftboard files insert /shared_memory/steps.md 0 "Steps" --loop $LOOP`,
 			op := &boardpb.FileInsert{Path: args[0], InsertLine: &line, InsertText: text}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInsert{FileInsert: op}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
+	cli.TextFileFlag(c.Flags(), &file)
 	return c
 }
 
@@ -188,7 +188,7 @@ func (a *app) filesAppendCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileAppend{FileAppend: &boardpb.FileAppend{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
+	cli.TextFileFlag(c.Flags(), &file)
 	return c
 }
 

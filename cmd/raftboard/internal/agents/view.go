@@ -91,14 +91,14 @@ func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts cl
 
 // toolCommand is how a host without the Go client runs what a model called.
 func (a *app) toolCommand() *cobra.Command {
-	var input cli.ValueFlags
-	return cli.Leaf(cli.Verb{Use: "tool NAME INPUT|-|@FILE", Short: "Run a tool call that a model made",
+	input := cli.ValueFlags{MayBeText: true} // a model has written it
+	c := cli.Leaf(cli.Verb{Use: "tool NAME INPUT|-", Short: "Run a tool call that a model made",
 		Long: `NAME is a tool from "raftboard schema --tools", and INPUT is its JSON input. The output is for the
 model, so a conflict or refusal also exits with 0; -o json shows the outcome. Put the output in a
 tool message, never in a system prompt. Give all calls of one agent the same --loop.`,
 		Example: `raftboard tool bb_append '{"key":"findings/api","content":"port 8970","summary":"the port"}'
 raftboard tool bb_list '{"prefix":"findings"}'`,
-		Args: cobra.ExactArgs(2),
+		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, _, err := input.Load(args[1:], a.console.In.Text) // the tool explains bad input to the model
 			if err != nil {
@@ -115,4 +115,6 @@ raftboard tool bb_list '{"prefix":"findings"}'`,
 			o := render.From(jsonform.Observation(seen))
 			return a.console.Out.Print(render.View{Text: seen.Text, Object: o})
 		}})
+	cli.TextFileFlag(c.Flags(), &input.File)
+	return c
 }

@@ -70,6 +70,7 @@ func (f *fromFlags) declareShared(fs *pflag.FlagSet) {
 		f.read.DoneIf = append(f.read.DoneIf, condition)
 		return err
 	})
+	cli.Repeatable(fs, "done-if")
 	fs.StringVar((*string)(&f.read.Format), "format", "", "read the file as csv, tsv, json, jsonl, xlsx or lines (default: detected)")
 	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as shift_jis (default: detected)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "take the column names from this line (default: detected)")

@@ -45,7 +45,7 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		if len(placeholders) > 0 {
 			placeholder = strings.Trim(placeholders[min(i, len(placeholders)-1)], "[]…")
 		}
-		isValue := strings.Contains(placeholder, "@FILE") // the code that reads such a value checks it
+		isValue := strings.Contains(placeholder, "VALUE|-") || placeholder == "INPUT|-" || strings.Contains(placeholder, "@FILE") // the code that reads such a value checks it
 		isFileName := strings.HasPrefix(placeholder, "FILE") || strings.HasPrefix(arg, "@")
 		if !isValue && !isFileName {
 			err = cmp.Or(err, userfile.CheckText(fmt.Sprintf("argument %d (%s)", i+1, placeholder), arg))

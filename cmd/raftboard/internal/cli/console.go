@@ -82,7 +82,7 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	con.In = userfile.NewReader(cmd.Context(), con.Stdin)
 	con.Command = cmd
 	if winshell.PipedByPowerShell5() {
-		con.In.DoubtStdin(func(text string) { con.WarnOfLoss("%s", text) })
+		con.In.DoubtStdin()
 	}
 	return cmp.Or(checkArguments(cmd, args), roundUpDurations(cmd.Flags()))
 }
@@ -108,11 +108,21 @@ func (con *Console) warnEnded(e client.Ended) {
 	con.Warn("warning: your %s (generation %d) ended: %s", what, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
 }
 
-// WarnUncounted reports the parts of a posted message that had no effect.
-func (con *Console) WarnUncounted(r *boardpb.Result) {
-	if strings.HasPrefix(r.GetField(), board.FieldUncounted) {
-		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
+// CheckCounted looks at the answer to a posted message. It returns an error if the message was stored, but a vote, a retraction, a
+// citation or a mention in it had no effect. A word that only looks like a marker, as prose may have, gets a warning.
+func (con *Console) CheckCounted(r *boardpb.Result) error {
+	words := strings.Fields(r.GetField())
+	if First(words) != board.FieldUncounted {
+		return nil
 	}
+	isKeyword := func(word string) bool {
+		return slices.Contains([]string{"!propose", "!support", "!defer", "!refute", "!supersede"}, word)
+	}
+	if r.GetGot() == 0 && !slices.ContainsFunc(words, isKeyword) {
+		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
+		return nil
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: r.GetMessage(), Hint: r.GetHint()}
 }
 
 // PrintResult writes the answer to a write that was accepted.

@@ -68,8 +68,10 @@ func FromEnv(fs *pflag.FlagSet, names ...string) {
 }
 
 // setBy lets a variable set a flag.
-func setBy(fs *pflag.FlagSet, name, variable string) {
-	if err := fs.SetAnnotation(name, envNote, []string{variable}); err != nil {
+func setBy(fs *pflag.FlagSet, name, variable string) { annotate(fs, name, envNote, variable) }
+
+func annotate(fs *pflag.FlagSet, name, note, value string) {
+	if err := fs.SetAnnotation(name, note, []string{value}); err != nil {
 		panic(err) // a name that is no flag: a mistake of this program
 	}
 }

@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"cmp"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
 )
 
 // CommaList is a flag whose value is a text with commas. Repeating the flag adds to it.
@@ -22,12 +26,25 @@ func (l *CommaList) Set(text string) error {
 	return nil
 }
 
-// WarnOfDroppedValues warns of each flag that takes one text but was given several, as in --next A --next B. That is no error, because
-// scripts override a flag by repeating it. Overriding is common for the global flags and for those of serve and dev, so these get no
-// warning. line is the command line as it was typed.
-func (con *Console) WarnOfDroppedValues(cmd *cobra.Command, line []string) {
-	if cmd.Name() == "serve" || cmd.Name() == "dev" {
-		return
+const repeatableNote = "raftboard-repeatable"
+
+// Repeatable marks flags that are declared with Func, and that keep every value which they are given.
+func Repeatable(fs *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		annotate(fs, name, repeatableNote, "yes")
+	}
+}
+
+func takesSeveral(f *pflag.Flag) bool {
+	kind := f.Value.Type()
+	return strings.HasSuffix(kind, "Slice") || strings.HasSuffix(kind, "Array") || f.Annotations[repeatableNote] != nil
+}
+
+// RefuseDroppedValues refuses a flag that takes one value but was given several, as in --for ann --for bob. The commands that run
+// a node are exempt, because a unit file or a chart overrides their defaults in that way. line is the command line as it was typed.
+func RefuseDroppedValues(cmd *cobra.Command, line []string) error {
+	if slices.Contains([]string{"serve", "dev", "demo-node"}, cmd.Name()) {
+		return nil
 	}
 	if end := len(line) - cmd.Flags().NArg(); end >= 0 && slices.Equal(line[end:], cmd.Flags().Args()) {
 		line = line[:end] // the flags among these arguments belong to another program
@@ -36,18 +53,17 @@ func (con *Console) WarnOfDroppedValues(cmd *cobra.Command, line []string) {
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.SetOutput(io.Discard)
 	again.AddFlagSet(cmd.Flags())
-	values := map[string][]string{}
+	values, repeated := map[string]string{}, ""
 	_ = again.ParseAll(line, func(f *pflag.Flag, value string) error { // cobra has accepted this line already
-		if f.Value.Type() != "string" {
-			return nil
+		if earlier, seen := values[f.Name]; seen && earlier != value && !takesSeveral(f) {
+			repeated = cmp.Or(repeated, f.Name)
 		}
-		isGlobal := con.g.flags.Lookup(f.Name) == f
-		if !isGlobal && !slices.Contains(values[f.Name], value) {
-			values[f.Name] = append(values[f.Name], value)
-			if len(values[f.Name]) == 2 {
-				con.Warn("warning: --%s takes one value, so only the last one counts", f.Name)
-			}
-		}
+		values[f.Name] = value
 		return nil
 	})
+	if repeated == "" {
+		return nil
+	}
+	// The values are not shown, because one may be a token.
+	return exitcode.Usagef("give --"+repeated+" once; for several values, run the command once for each", "--%s takes one value, but was given different ones", repeated)
 }

@@ -20,26 +20,39 @@ type ValueFlags struct {
 	File  string
 	Text  bool
 	Field string // of the request that takes the value
+
+	// Flag names the flag that holds the value, such as --result. It is "" if the value is an argument.
+	Flag string
+	// MayBeText says that the command takes plain text even without --text.
+	MayBeText bool
 }
 
 func (v *ValueFlags) Declare(fs *pflag.FlagSet) {
-	v.DeclareFile(fs)
+	FileFlag(fs, &v.File, "file", fileUsage)
+	if !v.MayBeText {
+		annotate(fs, "file", textFileNote, onlyWithText)
+	}
 	v.Field = "value"
 	fs.BoolVar(&v.Text, "text", false, "take the value as text, and store it as a JSON string")
 	FromEnv(fs, "text")
 }
 
-const patchField = "patch"
+const (
+	patchField = "patch"
+	fileUsage  = "read the input from this file, or - for standard input"
+)
 
 // DeclareFile is for phases, whose data is an object and never text.
 func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
 	v.Field = patchField
-	fs.StringVar(&v.File, "file", "", "read the input from this file, or - for standard input")
+	fs.StringVar(&v.File, "file", "", fileUsage)
 }
 
 // source returns the input that holds the value: - or @FILE or --file. It is "" for a literal argument.
 func (v *ValueFlags) source(args []string) (string, error) {
 	switch {
+	case len(args) == 0 && v.File == "" && (v.Text || v.MayBeText):
+		return "", exitcode.Usagef("add the text, or - to read it from standard input, or --file FILE", "a value is missing")
 	case len(args) == 0 && v.File == "":
 		advice := hint.Local.Choose(`add a JSON value such as '"text"', or - to read it from standard input, or @FILE`,
 			`add a value, or - to read it from standard input, or "@FILE"; PowerShell drops an @FILE without quotes, and PowerShell 5.1 also drops an empty argument`)
@@ -48,12 +61,32 @@ func (v *ValueFlags) source(args []string) (string, error) {
 		return v.File, nil
 	case v.File != "":
 		return "", exitcode.Usagef("leave out one of them", "both a value and --file were given")
+	case args[0] != userfile.Standard && (v.Text || v.MayBeText):
+		return "", v.refuseFileName(args[0])
 	case args[0] == "@":
 		return "", exitcode.Usagef("@FILE", "@ names no file")
 	case args[0] == userfile.Standard || strings.HasPrefix(args[0], "@"):
 		return strings.TrimPrefix(args[0], "@"), nil
 	}
 	return "", nil
+}
+
+// refuseFileName refuses a text that looks like @FILE and names a file that exists. A script may have the text from anybody, so the
+// file must not be read. Nor may its name be stored in silence, because the caller may have meant its content.
+func (v *ValueFlags) refuseFileName(text string) error {
+	name, hasAt := strings.CutPrefix(text, "@")
+	if !hasAt {
+		return nil
+	}
+	info, err := os.Stat(name)
+	if isFile := err == nil && !info.IsDir(); !isFile && name != userfile.Standard {
+		return nil
+	}
+	advice := "to send the file, give --file " + hint.Quote(name) + "; to send these very characters, pipe them to standard input, and give -"
+	if v.Flag != "" {
+		advice = "pipe the file, or these very characters, to standard input, and give " + v.Flag + " -"
+	}
+	return exitcode.Usagef(advice, "%q could be a text or the name of a file, so nothing was sent", text)
 }
 
 // Load returns the value unchecked, and tells whether it was a literal argument.
@@ -64,10 +97,6 @@ func (v *ValueFlags) Load(args []string, read func(name string) ([]byte, error))
 		return nil, false, err
 	case source == "":
 		return []byte(args[0]), true, nil
-	}
-	mayBeText := v.Text && len(args) > 0 && source != userfile.Standard // such as "@ann please look"
-	if _, err := os.Stat(source); mayBeText && err != nil {
-		return nil, false, exitcode.Usagef("an argument that begins with @ names a file; to store such a text, give - and pipe it in", "%v", err)
 	}
 	raw, err = read(source)
 	return raw, false, err

@@ -60,6 +60,10 @@ func (rem *Remote) SignIn() error {
 	// The command may be going to another cluster than the profile's. TLS would not show that, because two clusters may share an
 	// authority.
 	if g.Profile != "" && !usesProfileEndpoint && hasOtherCredential {
+		if g.Typed("profile") && !g.Typed("endpoints") {
+			return exitcode.Usagef("run: "+hint.Local.Unset(g.WinningVariables()...)+"; or leave out --profile",
+				"variables replace both the endpoints and the token of the profile %s, so this command would go to %s", p.Name, strings.Join(g.Endpoints, ", "))
+		}
 		rem.console.WarnOfLoss("warning: this command uses neither the endpoints nor the token of the profile %s, and goes to %s",
 			p.Name, strings.Join(g.Endpoints, ", "))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/keys/keyset"
 )
 
 type app struct {
@@ -69,12 +71,12 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
-			// An empty input often means that the command before the pipe has failed.
-			if value.Text && string(raw) == `""` && cli.First(args[1:]) == "-" {
-				a.console.Warn("warning: standard input is empty, so the value is an empty text")
-			}
 			if err != nil {
 				return err
+			}
+			// An empty input often means that the command before the pipe has failed, and set would replace a good value with it.
+			if value.Text && string(raw) == `""` && cmp.Or(cli.First(args[1:]), value.File) == "-" {
+				return exitcode.Usagef("check the command before the pipe; to store an empty text, give it as VALUE", "standard input is empty, so nothing was written")
 			}
 			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.Of(args[0]), Source: source,
@@ -117,6 +119,11 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 			if err != nil {
 				return err
 			}
+			if unique {
+				if err := a.requireUnique(ctx, args[0]); err != nil {
+					return err
+				}
+			}
 			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
 				Value:      raw,
 				Generation: lease.Of(args[0]), Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary,
@@ -126,7 +133,7 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 	lease.DeclareClaim(c.Flags())
 	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
-	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; works only in unique namespaces, such as findings/*")
+	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; the key must be in a unique namespace, such as findings/*")
 	backlog.AddAppendFrom(c, a.g, a.console, a.remote, func() *boardpb.Append {
 		return &boardpb.Append{Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}
 	})
@@ -134,6 +141,20 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 	transfer.AttachFlag(c.Flags(), &attach)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// requireUnique refuses --unique for a key whose values the board does not compare. The board itself would append the value.
+func (a *app) requireUnique(ctx context.Context, key string) error {
+	answer, err := a.remote.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	isUnique := func(ns *boardpb.Namespace) bool { return ns.GetUnique() && keyset.Match(ns.GetPattern(), key) }
+	if slices.ContainsFunc(answer.GetHead().GetSettings().GetNamespaces(), isUnique) {
+		return nil
+	}
+	return cli.Refusal(boardpb.Code_CODE_WRONG_MODE, key+" is not in a unique namespace, so --unique cannot look for an equal value, and nothing was appended",
+		`use a key such as findings/NAME, or give the namespace "unique: true" in the board's schema, or leave out --unique`)
 }
 
 // write sends a change of one key, and prints its answer.

@@ -39,8 +39,8 @@ func (a *app) mutateCommand() *cobra.Command {
 	m := &mutation{app: a}
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "mutate KEY -- CMD [ARG...]", Short: "Change a value with a command, without losing others' changes",
-		Long: `CMD reads the value as one line of JSON, or null if the key does not exist, and prints the new value.
-mutate stores and prints it. The key keeps its attached files.
+		Long: `CMD reads the value as one line of JSON, and prints the new value. mutate stores and prints it.
+The key keeps its attached files. A key that does not exist needs --default, or mutate exits with 3.
 
 If somebody wrote in between, CMD runs again on the new value, so it should have no other effects.
 After three retries, mutate exits with 4. Your mutate commands on one machine take turns on a key.
@@ -65,7 +65,7 @@ raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 			defer m.starter.Close()
 			return m.apply(ctx, lease.Of(m.key))
 		}})
-	c.Flags().StringVar(&initial, "default", "", "give CMD this `value` if the key is missing or null (default: null, or an empty line with --text)")
+	c.Flags().StringVar(&initial, "default", "", "give CMD this `value` if the key is missing or null (default: refuse a missing key)")
 	c.Flags().BoolVar(&m.text, "text", false, "give CMD a string as plain text, and store what it prints as a string")
 	lease.Declare(c.Flags())
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -150,6 +150,9 @@ func (m *mutation) try(ctx context.Context, b *client.Board, ifMissing []byte, g
 	value := old.GetValue()
 	set := &boardpb.Set{Key: m.key, IfVersion: old.GetVersion(), Generation: generation, Attachments: old.GetAttachments()}
 	if missing, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrNotFound) {
+		if m.initial == nil {
+			return nil, m.missingKey()
+		}
 		value = ifMissing
 		set.IfVersion = missing.Result.GetVersion()
 	} else if err != nil {
@@ -176,6 +179,6 @@ func (m *mutation) giveUp(ctx context.Context, conflict *boardpb.Result) error {
 		m.console.Warn("warning: the conflict was not recorded: %v", err)
 	}
 	conflict.Message = "others changed " + m.key + " during all four tries, so nothing was written"
-	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --wait 5m} -- ", m.key) + m.line()
+	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --literal --wait 5m} -- ", m.key) + m.line()
 	return &exitcode.Refused{Result: conflict}
 }

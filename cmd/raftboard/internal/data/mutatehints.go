@@ -8,8 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/internal/winshell"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 )
 
@@ -37,6 +39,17 @@ func (m *mutation) lineWithText(text bool) string {
 	return other.line()
 }
 
+// missingKey refuses a key that does not exist. Its name may be mistyped, or its value lost, and only the caller knows how it begins.
+func (m *mutation) missingKey() error {
+	other := *m
+	other.initial = new("null")
+	if m.text {
+		other.initial = new("")
+	}
+	return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, m.key+" does not exist, so nothing was written",
+		"check the key; to create it, give its first value with --default, such as 0 or {}, or: "+other.line())
+}
+
 // hintFor guesses why the command printed no usable value. old is the value that the command was given.
 func (m *mutation) hintFor(old []byte) string {
 	switch {
@@ -44,7 +57,7 @@ func (m *mutation) hintFor(old []byte) string {
 		return "let the command read the text on standard input, and print the new text"
 	case typeOf(old) == stringType:
 		return "the command got a JSON string with its quotes; to work on plain text: " + m.lineWithText(true)
-	case typeOf(old) == nullType && m.initial == nil:
+	case typeOf(old) == nullType:
 		counter := *m
 		counter.initial = new("0")
 		return "the key has no value, so the command got null; for a text, add --text --default TEXT; for a number: " + counter.line()

@@ -115,8 +115,9 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 		a.console.Warn("%s", last)
 	}
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
+	var uncounted error
 	for i, inner := range r.GetResults() {
-		a.console.WarnUncounted(inner)
+		uncounted = cmp.Or(uncounted, a.console.CheckCounted(inner))
 		if warning := marktext.WriteWarning(inner); warning != "" {
 			a.console.Warn("warning: %s", warning)
 		}
@@ -125,5 +126,5 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 		}
 		table.Row(cli.Num(uint64(i)), inner.GetKey(), cli.Num(inner.GetVersion()), cli.Num(inner.GetGeneration()))
 	}
-	return a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table})
+	return cmp.Or(a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table}), uncounted)
 }

@@ -174,7 +174,7 @@ func (l *Line) mendValue(con *cli.Console, refused error) bool {
 	if prose {
 		l.add("text")
 		if info, err := os.Stat(given); err == nil && !info.IsDir() {
-			l.note(given + hint.Local.Reword(" is a file, and this stores only its name; @FILE reads its content, and --attach FILE sends it as a file"))
+			l.note(given + hint.Local.Reword(" is a file, and this stores only its name; --file FILE reads its content, and --attach FILE sends it as a file"))
 		}
 	}
 	return prose || !invalid

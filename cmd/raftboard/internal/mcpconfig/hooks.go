@@ -11,7 +11,7 @@ const (
 	// HookFile is relative to the top of the Git work tree. Claude Code reads it there even if it starts in a
 	// subdirectory or with --worktree.
 	HookFile = ".claude/settings.local.json"
-	// SharedHookFile is read only by a session that starts in its directory. Version 0.3.0 put the hook there.
+	// SharedHookFile is read only by a session that starts in its directory.
 	SharedHookFile = ".claude/settings.json"
 )
 

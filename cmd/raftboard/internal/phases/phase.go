@@ -3,7 +3,8 @@ package phases
 import (
 	"context"
 	"fmt"
-	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,8 +67,8 @@ raftboard phase define analysis --needs survey`,
 				}
 				return a.definePhases(ctx, file)
 			}
-			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
-				a.console.Warn("warning: %s is taken as the name of a phase; to read it as a document, write %s", args[0], hint.Quote("@"+args[0]))
+			if args[0] == "-" || slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(args[0]))) {
+				return exitcode.Usagef("to define the phases of a document, write "+hint.Quote("@"+args[0]), "%s names a document, and no phase", args[0])
 			}
 			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
 			for _, text := range expect {

@@ -1,11 +1,14 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
@@ -61,16 +64,17 @@ func (a *app) noteKeptFailures(kept []*wirepb.WhyRow, total client.Steered) {
 	}
 }
 
-// noteFirstAssignee warns that a job's question cannot be passed on to another person.
-func (a *app) noteFirstAssignee(ctx context.Context, b *client.Board, s selection, assignee string) {
-	if !s.isKey() || s.DryRun {
-		return
+// refuseOtherAssignee refuses to pass a job's child on to another name, because the job would not take that name's answer.
+func (a *app) refuseOtherAssignee(ctx context.Context, b *client.Board, s selection, assignee *string) error {
+	if assignee == nil || !s.isKey() {
+		return nil
 	}
-	got, _, _ := b.Get(ctx, s.Pattern, client.ReadOptions{}) // the edit has succeeded, so a failed read costs only the warning
+	got, _, _ := b.Get(ctx, s.Pattern, client.ReadOptions{}) // the edit meets the same error, and reports it
 	item := got.GetLease()
-	isPassedOn := item.GetFirstAssignee() != "" && item.FirstAssignee != assignee
-	if isPassedOn && item.ChildOf != 0 {
-		a.console.Suggest("warning: a job has asked $first, and takes an answer from nobody else; to undo this: {assign $key $name}",
-			item.FirstAssignee, s.Pattern, item.FirstAssignee)
+	asked := cmp.Or(item.GetFirstAssignee(), item.GetAssignee())
+	if item.GetChildOf() == 0 || asked == "" || asked == *assignee {
+		return nil
 	}
+	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "a job has asked "+asked+", and takes an answer from nobody else, so "+s.Pattern+" was not changed",
+		a.console.Hint("let $name answer; or cancel the question with {cancel $key}, and let the job ask somebody else", asked, s.Pattern))
 }

@@ -40,6 +40,9 @@ raftboard edit 'claims/*' --priority 0 --delay 0 --reason "release today"
 raftboard edit claims/build --value '{"pr":18}' --for builder`},
 		action{verb: "edit", past: "edited", byDefault: statuses{ready, delayed, blocked, parked}, others: statuses{cancelled, done},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				if err := a.refuseOtherAssignee(ctx, b, selection{items}, changes.Assignee); err != nil {
+					return client.Steered{}, err
+				}
 				if len(f.attach)+len(f.detach) > 0 {
 					return a.editWithFiles(ctx, b, items, changes, f)
 				}
@@ -55,12 +58,7 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 				return ""
 			},
 			mayRestart: true,
-			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
-				a.mentionDone(ctx, b, s, total)
-				if changes.Assignee != nil {
-					a.noteFirstAssignee(ctx, b, s, *changes.Assignee)
-				}
-			},
+			afterwards: a.mentionDone,
 			remarks: func(s selection, total client.Steered) string {
 				if total.Held == 0 {
 					return ""
@@ -122,7 +120,7 @@ func (a *app) changesOf(f editFlags, given func(flag string) bool) (changes clie
 		changes.Assignee = &f.item.Assignee
 	}
 	if given("value") {
-		value := cli.ValueFlags{Text: f.text, Field: "value"}
+		value := cli.ValueFlags{Text: f.text, Field: "value", Flag: "--value"}
 		changes.Value, err = value.Read(a.console.In, []string{f.value})
 	}
 	return changes, err

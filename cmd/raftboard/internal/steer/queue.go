@@ -264,6 +264,7 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 		perJob = append(perJob, more...)
 		return err
 	})
+	cli.Repeatable(c.Flags(), "budget", "per-job")
 	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {
 		on, err := strconv.ParseBool(text)
 		fair = &on

@@ -63,7 +63,7 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 		op.Schedule.Paused = &f.paused
 	}
 	if given("value") {
-		value := cli.ValueFlags{Text: f.text, Field: "value"}
+		value := cli.ValueFlags{Text: f.text, Field: "value", Flag: "--value"}
 		if op.Schedule.Value, err = value.Read(a.console.In, []string{f.value}); err != nil {
 			return err
 		}

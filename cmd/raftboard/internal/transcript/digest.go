@@ -44,7 +44,7 @@ role posts the summary, which readers then see in place of that range.`,
 	c.Flags().Uint64Var(&o.From, "from", 0, "the first message that the summary covers")
 	c.Flags().Uint64Var(&o.Through, "through", 0, "the last message that the summary covers")
 	c.Flags().StringVar(&hash, "hash", "", "the hash of that range, as printed without TEXT")
-	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
+	cli.TextFileFlag(c.Flags(), &file)
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "summarize the thread of this message (default: the desk)")
 	c.Flags().BoolVar(&q.Text, "fenced", false, "print the messages that are due, as text for a model")
 	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")

@@ -1,6 +1,7 @@
 package transcript
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -61,11 +62,10 @@ raftboard transcript post 'How large?' --to 1 --as lead`,
 			if err != nil {
 				return err
 			}
-			a.console.WarnUncounted(r)
-			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
+			return cmp.Or(a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev())), a.console.CheckCounted(r))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "reply to the message with this number")
-	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
+	cli.TextFileFlag(c.Flags(), &file)
 	c.Flags().StringVar(&o.Label, "label", "", "show this name beside your own")
 	c.Flags().BoolVar(&o.Person, "person", false, "post as a person, whose messages do not count in the standings")
 	deskFlag(c, &o.Desk)

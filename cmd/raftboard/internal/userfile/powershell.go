@@ -2,19 +2,19 @@ package userfile
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"unicode/utf8"
 )
 
-const (
-	pipeAsUTF8        = "name a file instead, or first run $OutputEncoding = [Text.UTF8Encoding]::new()"
-	lostLetterWarning = "warning: the input has a ?, and by default Windows PowerShell 5.1 pipes a ? for each character outside ASCII; " +
-		"if it had such characters, " + pipeAsUTF8
-	addedMarkWarning = "warning: Windows PowerShell 5.1 has put a byte order mark before the input; " + pipeAsUTF8
+// Each is a constant: what Windows PowerShell 5.1 does to a pipe.
+var (
+	errLostLetters = errors.New("it has a ?, and Windows PowerShell 5.1 pipes a ? for each character outside ASCII; name a file instead")
+	errAddedMark   = errors.New("a pipe of Windows PowerShell 5.1 has put a byte order mark before the text")
 )
 
-// DoubtStdin makes the Reader warn of the changes that Windows PowerShell 5.1 makes to a pipe. They cannot be undone.
-func (r *Reader) DoubtStdin(warn func(text string)) { r.warnOfPipe = warn }
+// DoubtStdin makes the Reader refuse an input that a pipe of Windows PowerShell 5.1 may have changed, because that cannot be undone.
+func (r *Reader) DoubtStdin() { r.doubtsStdin = true }
 
 // A letterWatch notices whether a piped text may have lost its non-ASCII characters, which PowerShell 5.1 replaces by "?".
 type letterWatch struct{ hasQuestionMark, hasOtherLetters bool }

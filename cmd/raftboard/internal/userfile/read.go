@@ -36,7 +36,7 @@ type Reader struct {
 	stdin   io.Reader   // nil once it is in use
 	waiting atomic.Bool // stdin is open and has not ended
 
-	warnOfPipe func(text string) // warns that the shell's pipe may have changed the input; nil unless DoubtStdin was called
+	doubtsStdin bool // the shell's pipe may have changed the input
 }
 
 // NewReader returns a Reader that stops waiting for stdin when ctx ends.
@@ -84,12 +84,12 @@ func (r *Reader) openStdin() (io.ReadCloser, error) {
 	go func() {
 		defer stop()
 		var letters letterWatch
-		if r.warnOfPipe != nil {
+		if r.doubtsStdin {
 			stdin = io.TeeReader(stdin, &letters)
 		}
 		_, err := io.Copy(in, stdin)
 		if letters.mayHaveLostLetters() {
-			r.warnOfPipe(lostLetterWarning)
+			err = errLostLetters
 		}
 		// If the context has ended first, waiting stays set, so that Interrupted reports it.
 		r.waiting.Store(r.ctx.Err() != nil)
@@ -120,8 +120,8 @@ func (r *Reader) StoredText(name string) ([]byte, error) {
 	if err != nil || !bytes.HasPrefix(original, []byte(byteOrderMark)) {
 		return data, err
 	}
-	if r.warnOfPipe != nil && name == Standard {
-		r.warnOfPipe(addedMarkWarning)
+	if r.doubtsStdin && name == Standard {
+		return nil, exitcode.Usagef("name a file instead, or first run $OutputEncoding = [Text.UTF8Encoding]::new()", "%v", errAddedMark)
 	}
 	return original, nil
 }

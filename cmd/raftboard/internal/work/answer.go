@@ -19,8 +19,8 @@ import (
 )
 
 func (a *app) answerCommand() *cobra.Command {
-	var value cli.ValueFlags
-	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-|@FILE]", Short: "Answer what a job has asked you, or list the open questions",
+	value := cli.ValueFlags{MayBeText: true}
+	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-]", Short: "Answer what a job has asked you, or list the open questions",
 		Long: `A job asks by posting an item with --ask NAME, and waiting for it. Only that name can answer. The answer
 becomes the item's result, and the job learns who gave it. You can answer any item --for you in the same way.
 VALUE is JSON or plain text.

@@ -347,7 +347,7 @@ raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 			key := cli.KeyOf(args)
 			op := &boardpb.Complete{Key: key, Generation: lease.Of(key), ResultsKey: resultsKey, Cites: cites}
 			if result != "" {
-				v := cli.ValueFlags{Text: text, Field: "result"}
+				v := cli.ValueFlags{Text: text, Field: "result", Flag: "--result"}
 				raw, err := v.Read(a.console.In, []string{result})
 				if err != nil {
 					return err
