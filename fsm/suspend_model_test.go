@@ -17,6 +17,8 @@ import (
 
 var waitWalks = flag.Uint64("wait-walks", 6, "seeds of the random model of waiting jobs")
 
+const roomyForWalk = 1 << 30 // a memory budget
+
 // waitWalk lets jobs post children and wait, on a small board with retention, a short history, rules, triggers,
 // a schedule, files, prerequisites and an operator who interferes. suspend_oracle_test.go says what must hold.
 type waitWalk struct {
@@ -45,7 +47,7 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 	}
 	for _, what := range []string{"suspended", "over", "circle", "fenced", "replaced result", "reopened", "STATUS_DONE", "STATUS_PARKED",
 		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS",
-		"scheduled", "file", "redone", "superseded_child"} {
+		"scheduled", "file", "redone", "superseded_child", boardpb.FieldMemoryBudget} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -58,7 +60,8 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 		loops: map[string]string{}, jobs: map[string]*modelJob{}, results: map[string][]string{}, asked: map[string]string{},
 		marked: map[string]uint64{}, parents: map[string]string{}}
 	w.do(levelOf(MaxLevel))
-	w.changeSettings()
+	w.addBallast()
+	w.must("board.set default claims/* leased ; notes/* leased")
 	for _, who := range []string{"w1", "ann"} {
 		w.loops[who] = w.do(on(who, "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{TtlMs: 24 * 3600_000}}})).Loop
 	}
@@ -68,11 +71,15 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w.must(`op queue_set {pattern: "claims/*" max_running: 6 fair: true budgets {name: "usd" limit: 100}}`)
 	w.must(`op trigger_add {name: "often" post: "claims/b-" schedule {every_ms: 3000}}`)
 	w.must("op cluster_set {attachment_grace_ms: 1000}")
+	w.changeSettings()
 	w.clock.queueRig = w.queueRig
 	w.paced(w.fsm)
 	for step := range 1000 {
 		if step%100 == 99 || w.board().Unsettled() && step%15 == 0 {
 			w.copyBoard()
+		}
+		if step%400 == 150 {
+			w.crowdIn()
 		}
 		w.step()
 	}
@@ -140,12 +147,57 @@ func (w *waitWalk) sendCommand(who string, c *boardpb.Command) *boardpb.Result {
 		w.t.Fatalf("%v: %v", c, got)
 	}
 	w.check(before, c, got)
+	w.checkRoom(before, c)
 	return got
 }
 
 func (w *waitWalk) changeSettings() {
 	w.send("w1", "board.set default max_board=%s history=2 claims/* leased attempts:3 keep:%d ; notes/* leased ; results/*/** owned",
 		w.oneOf("60000", "9000000", "9000000"), 1+w.dice.IntN(3))
+	// The memory budget is roomy, almost used up, or used up together with most of its reserve.
+	used := w.fsm.View().MemoryUsed()
+	budgets := []uint64{roomyForWalk, roomyForWalk, roomyForWalk, used + 20_000, (used - machineOf(w.fsm).state.ExemptMemory() + 5000) * 4 / 5}
+	w.send("w1", "op cluster_set {memory_budget_bytes: %d}", budgets[w.dice.IntN(len(budgets))])
+}
+
+// crowdIn starts some jobs afresh that all wait for one pattern, so that one change of an item needs many records. It then
+// changes such items with little room left.
+func (w *waitWalk) crowdIn() {
+	const crowd = 8
+	pattern := w.oneOf("claims/c", "claims/d")
+	w.send("w1", "op cluster_set {memory_budget_bytes: %d}", roomyForWalk)
+	w.send("w1", `op enqueue {items {key: "notes/gate" value: "1"} skip_existing: true}`) // it keeps the waits from ending
+	for i := range crowd {
+		key := fmt.Sprint("notes/crowd", i)
+		w.send("w1", `op enqueue {items {key: %q value: "1"} skip_existing: true}`, key)
+		w.sendWhenSettled(`op wait_for {key: %q generation: %d name: "x" items: [%q, "notes/gate"]}`,
+			key, w.sendWhenSettled("claim %s 9s", key).Generation, pattern+"*")
+	}
+	used := w.fsm.View().MemoryUsed()
+	w.send("w1", "op cluster_set {memory_budget_bytes: %d}", (used-machineOf(w.fsm).state.ExemptMemory()+w.dice.Uint64N(6000))*4/5)
+	w.sendWhenSettled(`op cancel_items {items {pattern: %q} reason: %q}`, pattern+"*", strings.Repeat("x", 490))
+	w.sendWhenSettled("op cluster_set {memory_budget_bytes: %d}", roomyForWalk)
+	w.sendWhenSettled(`op cancel_items {items {pattern: "notes/crowd*" statuses: [ITEM_STATUS_READY, ITEM_STATUS_BLOCKED, ITEM_STATUS_HELD]}}`)
+	for i := range crowd {
+		w.sendWhenSettled("delete notes/crowd%d", i)
+	}
+}
+
+func (w *waitWalk) sendWhenSettled(format string, args ...any) *boardpb.Result {
+	for w.board().Unsettled() {
+		w.sendCommand("", tickCommand())
+	}
+	return w.send("w1", format, args...)
+}
+
+// addBallast fills another board, so that a memory budget can be tight although it has a lower limit.
+func (w *waitWalk) addBallast() {
+	w.must("board.create ballast facts/* append")
+	for range 6 {
+		c := w.command("append facts/a text(250000)")
+		c.Board, c.Loop = "ballast", ""
+		w.do(c)
+	}
 }
 
 func (w *waitWalk) step() {
@@ -226,7 +278,8 @@ func (w *waitWalk) work() {
 		}
 	case n < 12:
 		c := w.command("complete %s gen=%d result=%d "+w.oneOf("", "to=results/"+l.Owner+"/all"), l.Key, l.Generation, w.value())
-		if !w.board().Unsettled() { // the oracle does not see the entries of an upload, which would carry on a follow-up
+		// The oracle does not see the entries of an upload, which would carry on a follow-up.
+		if !w.board().Unsettled() && state.BudgetOf(w.fsm.View().Cluster()).Bytes == roomyForWalk {
 			c.GetComplete().Attachments = []*boardpb.Attachment{w.storeFile(w.value())}
 		}
 		w.sendCommand(l.Owner, c)
@@ -300,17 +353,28 @@ func (w *waitWalk) wait(l *boardpb.Lease, generation uint64) {
 	}
 }
 
+// answerForAnother lets w1 finish an item for which a job awaits somebody else.
+func (w *waitWalk) answerForAnother() {
+	w.board().Asked("", func(a *boardpb.Awaited) bool {
+		w.send("w1", `op edit_items {items {pattern: %q} assignee: ""}`, a.Item)
+		w.send("w1", "complete %s gen=%d result=%d", a.Item, max(1, w.send("w1", "claim %s 9s", a.Item).Generation), w.value())
+		return false
+	})
+}
+
 // interfere is what an operator or the cluster does.
 func (w *waitWalk) interfere() {
 	const ended = "statuses: [ITEM_STATUS_DONE, ITEM_STATUS_PARKED, ITEM_STATUS_CANCELLED]"
-	switch n := w.dice.IntN(20); n {
+	switch n := w.dice.IntN(21); n {
 	case 0, 1:
-		w.send("w1", `op cancel_items {items {pattern: %q}}`, w.oneOf(w.pattern(), w.key("blocked"), w.key("ready")))
+		w.send("w1", `op cancel_items {items {pattern: %q} reason: %q}`, w.oneOf(w.pattern(), w.key("blocked"), w.key("ready")), w.oneOf("", strings.Repeat("x", 450)))
 	case 2:
 		w.send("w1", `op retry_items {items {pattern: %q} forget_steps: true}`, w.key("blocked", "delayed"))
 	case 3:
 		w.send("w1", `op edit_items {items {pattern: %q} %s}`, w.key("blocked", "done"), w.oneOf(`value: "0"`, "priority: 1", "delay_ms: 0", "delay_ms: 2000"))
-	case 4, 5, 6:
+	case 4:
+		w.answerForAnother()
+	case 5, 6:
 		w.send("w1", `op edit_items {items {pattern: %q} assignee: ""}`, w.pattern())
 	case 7:
 		w.send("w1", `op edit_items {items {pattern: %q} needs {keys: %q}}`, w.key("ready"), w.key("blocked"))
@@ -320,7 +384,7 @@ func (w *waitWalk) interfere() {
 		w.send("w1", "purge %s %s", w.oneOf("claims/*", "results/**"), w.oneOf("done", "parked"))
 	case 11:
 		w.send("w1", "board.compact default %d", w.board().Rev())
-	case 12:
+	case 12, 15:
 		w.changeSettings()
 	case 13:
 		w.sendCommand("", &boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})

@@ -78,6 +78,37 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 	}
 }
 
+// checkRoom runs after each log entry, and so after each part of a follow-up. The records of waits may have grown only if the
+// board's cap and the memory budget had room for that in their reserves.
+func (w *waitWalk) checkRoom(before *state.Board, c *boardpb.Command) {
+	const neverRefused = 3000 // what else the entry may have added
+	b, v := w.board(), w.fsm.View()
+	if bytesOfWaits(b) <= bytesOfWaits(before) {
+		return
+	}
+	limit, budget := b.Settings().GetMaxBoardBytes(), state.BudgetOf(v.Cluster())
+	if live := b.Head().LiveBytes; live > limit+limit/state.ResultsReserve+neverRefused {
+		w.t.Fatalf("%v has let waits grow on a board of %d bytes, whose cap is %d", c, live, limit)
+	}
+	if used := v.MemoryUsed() - machineOf(w.fsm).state.ExemptMemory(); used > budget.Bytes+budget.Reserve()+neverRefused {
+		w.t.Fatalf("%v has let waits grow on a cluster of %d bytes, whose budget is %d", c, used, budget.Bytes)
+	}
+}
+
+// bytesOfWaits rises with the room that waits have or are promised for their items. Its price for a record is a little too low.
+func bytesOfWaits(b *state.Board) (bytes uint64) {
+	b.AllAwaited("", func(a *boardpb.Awaited) bool {
+		if a.Name != "" {
+			bytes += max(a.PaidBytes, uint64(512+len(a.Reason)))
+		}
+		return true
+	})
+	if b.Unsettled() {
+		_ = b.Export(func(r *boardpb.SnapshotRecord) error { bytes += r.GetFollowUp().GetOwedBytes(); return nil })
+	}
+	return bytes
+}
+
 func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	if o := c.GetEnqueue(); o.GetChildren() {
 		for _, item := range o.Items {

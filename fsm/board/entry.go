@@ -277,12 +277,17 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if space.Mode == boardpb.Mode_MODE_LEASED && x.Lease(w.key) == nil {
 		need += state.LeaseBytes
 	}
+	var forWaits uint64
+	if posts {
+		forWaits = x.GrowthOfWaits(w.key)
+		need += forWaits
+	}
 	fits := x.MakeRoom(w.key, need) || w.always && inReserve(x, need)
 	// A full board takes a write that does not grow it: the version it replaces goes, unless an item names it.
 	replaces := !fits && !w.append && cur.Live() && noLarger(e, cur.Newest()) && !x.Key(w.key).HasAppended() && !staysNamed(x, w, cur.Newest())
 	// A producer may share its loop with a worker, so a new item must name the lease that it is posted under.
 	if !fits && !replaces && (posts && !namesHeldItem(x) || !inHolderReserve(x, need)) {
-		return fullBoard(x, w.key, need)
+		return blameWaits(fullBoard(x, w.key, need), forWaits, need)
 	}
 	if w.checkOnly {
 		return nil
@@ -340,9 +345,7 @@ func boardLimit(x *state.Txn) uint64 {
 }
 
 // inReserve tells whether so many bytes fit into the reserve above the cap, which is for what a full board still takes.
-func inReserve(x *state.Txn, need uint64) bool {
-	return x.LiveBytes()+need <= boardLimit(x)+boardLimit(x)/state.ResultsReserve && x.FitsBudgetReserve(need)
-}
+func inReserve(x *state.Txn, need uint64) bool { return x.FitsReserves(need) }
 
 // checkSize refuses a value above the limit of its namespace, or of the board if that has none.
 func checkSize(x *state.Txn, own uint64, key string, size int) *boardpb.Result {

@@ -134,7 +134,7 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	needed := p.x.KeptFor(key) != ""
 	otherState := p.x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		itemState, cancelled := done, false
-		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
+		if l := itemOfWork(p.x, e); l != nil {
 			itemState, cancelled = l.State, l.Cancelled
 			needed = needed || p.isNeeded(l)
 		}
@@ -152,6 +152,26 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 		p.x.NoteLostResults(key)
 	}
 	p.remove(key)
+}
+
+// itemOfWork returns the item for which a version was written, or nil if there was none or it is gone.
+func itemOfWork(x *state.Txn, e *boardpb.Entry) *boardpb.Lease {
+	l := x.Lease(e.ForClaim.GetKey())
+	if l == nil || l.State != held && x.Key(l.Key).Deleted() {
+		return nil
+	}
+	if !mayHaveMadeAttempt(l, e.ForClaim.Generation) && !state.ItemsInheritByKey(x) { // it is of an earlier item under that key
+		return nil
+	}
+	return l
+}
+
+// mayHaveMadeAttempt tells whether the attempt of a generation can be one at the item l. An item lists all its attempts until its
+// list is full.
+func mayHaveMadeAttempt(l *boardpb.Lease, generation uint64) bool {
+	isRunning := l.State == held && l.Generation == generation
+	isListed := slices.ContainsFunc(l.Previous, func(p *boardpb.Previous) bool { return p.Generation == generation })
+	return isRunning || isListed || len(l.Previous) == state.MaxPrevious
 }
 
 func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {

@@ -31,6 +31,30 @@ func overBudget(c *boardpb.ClusterRecord, key string, short *state.BudgetError) 
 	return r
 }
 
+// blameWaits adds to the refusal of a post that most of the bytes which it needs are for the waits of jobs, if that is so. The
+// board may look almost empty then. Missing marks that case.
+func blameWaits(r *boardpb.Result, forWaits, need uint64) *boardpb.Result {
+	if forWaits > need/2 && forWaits > state.ItemBytes {
+		r.Missing = []string{r.Key}
+	}
+	return r
+}
+
+// explainWaits returns the end of the message for a refusal by blameWaits, or "". It has the next step too, because the node that
+// answers replaces the hint.
+func explainWaits(r *boardpb.Result) string {
+	if len(r.Missing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; jobs wait for a pattern that matches %s, and each keeps a record of every such item, "+
+		"so let them wait for one item that comes after the pattern instead", r.Key)
+}
+
+// RoomForFiring returns the refusal of a completion whose firing does not fit, or nil.
+func RoomForFiring(x *state.Txn, f *boardpb.Firing) *boardpb.Result {
+	return overBudget(x.Cluster(), f.Key, x.ShortageForFiring(f))
+}
+
 func namesBudget(r *boardpb.Result) bool {
 	return r.Field == boardpb.FieldMemoryBudget || r.Field == boardpb.FieldDiskBudget
 }
@@ -41,7 +65,7 @@ func explainBudget(r *boardpb.Result) (message, hint string) {
 		kind, hint = "disk", hintBudget+"{disk-budget}"
 	}
 	return fmt.Sprintf("the cluster's %s budget of %s has no room for this: the boards would take at least %s",
-		kind, mebibytes(r.Limit), mebibytes(r.Got)), hint
+		kind, mebibytes(r.Limit), mebibytes(r.Got)) + explainWaits(r), hint
 }
 
 // builtFits is called when a fork or a restore, which runs as a background job, has built its board in scratch. It refuses that

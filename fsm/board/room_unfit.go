@@ -78,6 +78,8 @@ func fitsNow(x *state.Txn, note *boardpb.Event) bool {
 	fitsReserve := inReserve
 	if note.Reason == unfitStep {
 		fitsReserve = inHalfTheReserve
+	} else if !x.FiringsLeaveRoomFor(note.UnfitBytes) {
+		return false
 	}
 	return fitsReserve(x, note.UnfitBytes) || x.MakeRoom(note.Key, note.UnfitBytes)
 }

@@ -113,13 +113,15 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	if w == nil && x.UnreadWaits(o.Key) > leaseinfo.MaxUnreadWaits {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldUnreadWaits}
 	}
-	// Only a new wait needs room. One that has begun goes on even if the board is full.
-	if w == nil {
+	if w == nil || !resumedWaitsNeedNoRoom(x) {
 		if r := RoomFor(x, o.Key, x.WaitGrowth(o)); r != nil {
 			return nil, r
 		}
 	}
 	w = x.BeginWait(x.Lease(o.Key), o, sum)
+	if w.State == boardpb.JobWait_STATE_UNSPECIFIED { // it was interrupted at once, because the endings of its items did not fit
+		return nil, fullBoard(x, o.Key, 0)
+	}
 	if pattern := x.UnfinishedPattern(w); pattern != "" {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Field: fieldMoreToCome}
 	}

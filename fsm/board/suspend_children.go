@@ -159,11 +159,17 @@ func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *bo
 }
 
 func mayRedoChild(x *state.Txn, parent, child *boardpb.Lease) bool {
-	isOfEarlierStart := child.ChildOf == leaseinfo.ParentSum(parent.Key) && x.Awaited(parent.Key, "", child.Key) == nil
+	isOfEarlierStart := isChildOf(x, parent, child) && x.Awaited(parent.Key, "", child.Key) == nil
 	// Children get their marks only at the end of an Enqueue. Until then, a new input shows that this command has redone the
 	// child.
 	isRedoneByThisList := child.PostedVersion != x.LeaseBefore(child.Key).GetPostedVersion()
 	return isOfEarlierStart && !isRedoneByThisList && !isInputOf(parent, child)
+}
+
+// isChildOf tells whether the job of parent has posted an item. ChildOf only stands for a key, so a child that is older than
+// parent is of an earlier item under that key.
+func isChildOf(x *state.Txn, parent, child *boardpb.Lease) bool {
+	return child.ChildOf == leaseinfo.ParentSum(parent.Key) && (child.PostedPos > parent.PostedPos || state.ItemsInheritByKey(x))
 }
 
 // isInputOf tells whether a job needs an item or comes after it. A new result of that item would make the job start afresh. So

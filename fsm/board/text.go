@@ -332,7 +332,7 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 		if namesBudget(r) {
 			return explainBudget(r)
 		}
-		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit), hintFull
+		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit) + explainWaits(r), hintFull
 	case boardpb.Code_CODE_COMPACTED:
 		return explainCompacted(r)
 	case boardpb.Code_CODE_STOPPING:

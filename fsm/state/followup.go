@@ -160,7 +160,7 @@ func (x *Txn) AdvanceFollowUps() {
 	case stepsLeft:
 		x.dropSteps(first)
 	case awaitedLeft:
-		x.tellWaitsFrom(first.Key, first.From)
+		x.tellWaitsFrom(first.Key, first.From, 0)
 	case gatherLeft:
 		x.advanceGathering(first)
 	case waitsLeft:
@@ -317,6 +317,8 @@ func (s *soundness) followUps() {
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists
 		isSoundForTriggers := f.Kind == triggersLeft && f.Key == ""
 		isSoundForSteering := f.Kind == steeringLeft && f.Key == "" && f.Command != nil
+		s.bytes += f.OwedBytes
+		s.must(f.OwedBytes == 0 || f.Kind == awaitedLeft && f.OwedBytes <= s.b.head.liveBytes, "the room for the waits for %q is not valid", f.Key)
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(isSoundForItems || isSoundForTriggers || isSoundForSteering, "the follow-up of %q is not valid", f.Key)
 	})

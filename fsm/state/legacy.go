@@ -10,3 +10,13 @@ func budgetsSkipLearning(in leveled) bool { return !in.AtLevel(Level7) }
 
 // anyReportReplacesEstimate tells whether a lost attempt is charged only what it has reported, however little that is.
 func anyReportReplacesEstimate(in leveled) bool { return !in.AtLevel(Level7) }
+
+// waitsGrowUnchecked tells whether the waits of jobs store the records of new and changed items without asking for room.
+func waitsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
+
+// firingsGrowUnchecked tells whether a completion stores its firing without asking for room.
+func firingsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
+
+// ItemsInheritByKey tells whether a new item is taken for an earlier one under its key, and so gets that one's children,
+// questions, results and triggered items.
+func ItemsInheritByKey(in leveled) bool { return !in.AtLevel(Level7) }

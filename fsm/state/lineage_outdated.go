@@ -65,11 +65,17 @@ func (x *Txn) outdateFiring(f *boardpb.Firing) {
 // firingsFor calls each for the firings of an item's latest result, and of earlier ones that were sent back.
 func (x *Txn) firingsFor(l *boardpb.Lease, each func(*boardpb.Firing)) {
 	eachPair(&x.b.lineage.firings.pairs, l.Key+"\x00", func(_, key string) bool {
-		if f, found := lookup(x, firingTable, key); found && (f.Lineage.CauseGeneration == l.Generation || lineage.CauseIsOutdated(f.Lineage)) {
+		if f, found := lookup(x, firingTable, key); found && (f.Lineage.CauseGeneration == l.Generation || x.IsOutdatedCause(l, f.Lineage)) {
 			each(f)
 		}
 		return true
 	})
+}
+
+// IsOutdatedCause tells whether a trigger's item with the lineage v, which names the key of l as its cause, comes from a result of
+// l that no longer stands. The cause may instead be an earlier item under that key, which belongs to another chain.
+func (x *Txn) IsOutdatedCause(l *boardpb.Lease, v *boardpb.Lineage) bool {
+	return lineage.CauseIsOutdated(v) && (v.RootPos == lineage.RootPos(l) || ItemsInheritByKey(x))
 }
 
 // WithdrawOwed gives up the items that triggers owe for the outdated results of l, and counts them. goesBack says that l's

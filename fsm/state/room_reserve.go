@@ -59,6 +59,9 @@ func (b *board) pricedExempt() uint64 {
 	return uint64(b.bookkeepingMemory()+b.leasesExempt) + tombstoneMemory*deletedKeys + exemptOfFeed(&b.changes) + exemptOfFeed(&b.notes)
 }
 
+// ExemptMemory is the part of MemoryUsed that does not count against the reserve.
+func (s *State) ExemptMemory() uint64 { return s.exempt }
+
 // load is how far a cluster has gone into one of its budgets.
 type load int
 
@@ -94,6 +97,12 @@ func (s *State) memoryLoad(memory, exempt uint64) load {
 
 // FitsHalfTheReserve tells whether need more live bytes leave half of each reserve of the cluster.
 func (x *Txn) FitsHalfTheReserve(need uint64) bool { return x.fitsWithin(need, withinHalfTheReserve) }
+
+// FitsReserves tells whether need more live bytes fit into the reserve above the board's cap, and into those of the cluster.
+func (x *Txn) FitsReserves(need uint64) bool {
+	limit := x.b.maxBytes()
+	return x.head.liveBytes+need <= limit+limit/ResultsReserve && x.FitsBudgetReserve(need)
+}
 
 // RestoreLimits is how far a restore may fill each budget, beside what is exempt from the reserves.
 func RestoreLimits(c *boardpb.ClusterRecord) (memory, disk uint64) {

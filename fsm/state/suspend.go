@@ -114,9 +114,14 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 		w.OverRev = x.Head()
 	}
 	x.putJobWait(w)
-	if !isHeld(l) {
+	x.wake(w.Key)
+}
+
+// wake puts an item whose wait is no longer active back into the queue, unless its job is still running.
+func (x *Txn) wake(key string) {
+	if l := x.Lease(key); !isHeld(l) {
 		x.s.budget.Spend(2 * changePrice(l))
-		// Staging the item unchanged wakes it, because followOwnWait then finds its wait over.
+		// Staging the item unchanged is enough, because followOwnWait then looks at its wait.
 		x.PutLease(CloneLease(l))
 	}
 }
@@ -180,9 +185,14 @@ func (x *Txn) CameDuringWaits(job, item *boardpb.Lease) bool {
 
 // forgetWaits drops the waits of an item, and its records of its children.
 func (x *Txn) forgetWaits(l *boardpb.Lease) {
-	if x.JobWait(l.Key, "") != nil {
-		x.dropWaits(&boardpb.FollowUp{Kind: waitsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})
+	if x.JobWait(l.Key, "") == nil {
+		return
 	}
+	f := &boardpb.FollowUp{Kind: waitsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}}
+	if !ItemsInheritByKey(x) {
+		f.PostedPos = l.PostedPos
+	}
+	x.dropWaits(f)
 }
 
 // dropsWaitsOf tells whether a follow-up is dropping an item's waits of this lease generation. Their records may still be stored,
@@ -233,8 +243,8 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 		}
 		return w.Key == f.Key && !room.isUsedUp
 	})
-	x.keepFollowUp(&boardpb.FollowUp{Kind: waitsLeft, Key: f.Key, Made: f.Made}, room.isUsedUp)
-	x.cancelQuestionsOf(f.Key, questions)
+	x.keepFollowUp(&boardpb.FollowUp{Kind: waitsLeft, Key: f.Key, Made: f.Made, PostedPos: f.PostedPos}, room.isUsedUp)
+	x.cancelQuestionsOf(f, questions)
 }
 
 // allowance says how many records a walk may handle in this commit. The walk gets a few even if the work budget of the log entry
@@ -243,6 +253,8 @@ type allowance struct {
 	x        *Txn
 	free     int  // how many more records it allows regardless of the work budget
 	isUsedUp bool // it has refused a record, so the walk must go on in a later commit
+
+	owedBytes uint64 // room that is set aside for the records of the walk, and counts among the board's live bytes
 }
 
 const recordsAtOnce = 4

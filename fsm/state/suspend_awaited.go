@@ -46,16 +46,22 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 	if planted.Bug("M70") && endingOf(l) == boardpb.Awaited_STATUS_PARKED { // the bug: a parked child wakes nobody
 		return
 	}
-	if endingOf(old) != endingOf(l) || old.GetAssignee() != l.Assignee {
-		x.tellWaitsFrom(l.Key, "")
+	switch {
+	case l.Posted && !old.GetPosted():
+		x.tellWaitsFrom(l.Key, "", x.GrowthOfWaits(l.Key))
+	case endingOf(old) != endingOf(l), old.GetAssignee() != l.Assignee:
+		x.tellWaitsFrom(l.Key, "", 0)
 	}
 }
 
 // tellWaitsFrom updates the waits for an item. It walks an index whose entries are pairs of an item and a wait, and begins at the
 // entry from. What this commit has no time for is left to a follow-up, which later commits carry out. To update a wait twice does
-// no harm, so each new change of the item begins at the first entry again.
-func (x *Txn) tellWaitsFrom(key, from string) {
+// no harm, so each new change of the item begins at the first entry again. paidBytes is room that the caller has found for the
+// records of a new item.
+func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 	room := x.newAllowance()
+	room.owedBytes = x.followUp(awaitedLeft, key).GetOwedBytes() + paidBytes
+	x.head.liveBytes += paidBytes
 	next := "" // the entry at which the follow-up goes on
 	x.eachWaitFor(key, from, func(pair string, w *boardpb.JobWait) bool {
 		if !room.take() {
@@ -63,18 +69,24 @@ func (x *Txn) tellWaitsFrom(key, from string) {
 			return false
 		}
 		if isActiveWait(w) || planted.Bug("M73") && w.GetState() == waitOver { // the bug: an answer changes afterwards
-			x.tellWait(proto.CloneOf(w), key)
+			x.tellWait(proto.CloneOf(w), key, room)
 		} else if w.GetState() == waitOver {
 			x.noteMendedItem(w, key)
 		}
 		return true
 	})
-	x.keepFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next}, next != "")
+	if next == "" {
+		room.release(room.owedBytes)
+	}
+	x.keepFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next, OwedBytes: room.owedBytes}, next != "")
 }
 
 // tellWait records in w, which must be a copy, how the item key stands now. That may end the wait.
-func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
-	if !x.noteAwaited(w, key) {
+func (x *Txn) tellWait(w *boardpb.JobWait, key string, room *allowance) {
+	if change := x.noteAwaited(w, key, room); change != recordChanged {
+		if change == recordLacksRoom {
+			x.interruptForRoom(w)
+		}
 		return
 	}
 	// The wait may still get items that match its patterns: a later operation of this txn command may post one, or a follow-up
@@ -102,7 +114,7 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 	// Each entry of the index is a head, the key of a waiting job and the name of its wait, with NULs between them. The head is
 	// the awaited key or pattern.
 	heads := []string{key}
-	x.b.suspend.patterns.matching(key, func(pattern string) { heads = append(heads, pattern) })
+	x.b.suspend.patterns.matching(key, func(open *openWaits) { heads = append(heads, open.pattern) })
 	slices.Sort(heads)
 	for i, more := 0, true; i < len(heads) && more; i++ {
 		prefix := heads[i] + "\x00"
@@ -128,8 +140,17 @@ func (x *Txn) suspendedFor(key string, each func(*boardpb.Lease) bool) {
 	}
 }
 
-// noteAwaited records how an item stands, and counts it in w, which must be a copy. It tells whether the record has changed.
-func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
+// recordChange is what has become of a wait's record of an item.
+type recordChange int
+
+const (
+	recordUnchanged recordChange = iota
+	recordChanged
+	recordLacksRoom // it is out of date, so the caller must interrupt the wait
+)
+
+// noteAwaited records how an item stands, and counts it in w, which must be a copy.
+func (x *Txn) noteAwaited(w *boardpb.JobWait, key string, room *allowance) recordChange {
 	l := x.Lease(key)
 	old := x.Awaited(w.Key, w.Name, key)
 	a := x.newAwaited(w, key, endingOf(l))
@@ -151,8 +172,14 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 	if old != nil {
 		a.Rev = old.Rev
 	}
+	if !waitsGrowUnchecked(x) {
+		a.PaidBytes = doneRecordsBytes(1, len(w.Key)+len(w.Name), key)
+	}
 	if proto.Equal(old, a) {
-		return false
+		return recordUnchanged
+	}
+	if !room.payFor(old, a) {
+		return recordLacksRoom
 	}
 	// Each time the wait resumes, it begins a new round with counts of zero. So the counts include the old record only if that
 	// record is of this round.
@@ -167,7 +194,7 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 		w.Doubtful++
 	}
 	x.putAwaited(a)
-	return true
+	return recordChanged
 }
 
 func (x *Txn) newAwaited(w *boardpb.JobWait, item string, status boardpb.Awaited_Status) *boardpb.Awaited {

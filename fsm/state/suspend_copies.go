@@ -113,6 +113,7 @@ func (s *soundness) jobWaits() {
 		}
 		hasWait := w != nil || s.isDropping(a.Key, a.Generation)
 		namesItem := a.Item != "" && isPatternOrEmpty(a.Item)
+		s.must(a.PaidBytes <= s.b.head.liveBytes, "the room for an item that %q waits for is not valid", a.Key)
 		return s.must(hasWait && namesItem && a.Generation > 0, "an item that %q waits for is not valid", a.Key)
 	})
 	jobWaitTable.on(s.b).scan(func(id string, r *Record[*boardpb.JobWait]) bool {

@@ -30,6 +30,8 @@ type gatherer struct {
 	at   *boardpb.FollowUp // how far the gathering has got; at.Needs has the named keys that are left
 	room *allowance        // how many more keys this commit may handle
 
+	lacksRoom bool // the record of an item did not fit
+
 	waitsFor map[string]string // for each item that waits for the job, directly or not: the next item on the way to the job
 }
 
@@ -58,14 +60,18 @@ func (x *Txn) gather(w *boardpb.JobWait, at *boardpb.FollowUp) {
 		}
 	}
 	x.s.budget.Spend(budget.Key * len(at.Needs))
-	x.keepFollowUp(at, g.room.isUsedUp)
+	x.keepFollowUp(at, g.room.isUsedUp && !g.lacksRoom)
+	if g.lacksRoom {
+		x.interruptForRoom(w)
+		return
+	}
 	if !g.room.isUsedUp {
 		w.State = waitWaiting
 	}
 	x.settleWait(w)
 }
 
-func (g *gatherer) goesOn() bool { return !g.room.isUsedUp && g.wait.Circle == nil }
+func (g *gatherer) goesOn() bool { return !g.room.isUsedUp && !g.lacksRoom && g.wait.Circle == nil }
 
 // reaches tells whether this commit still has time for a key. If not, the next commit begins at that key.
 func (g *gatherer) reaches(key string) bool {
@@ -149,7 +155,10 @@ func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
 // take adds an item to the wait, and checks whether that closes a circle.
 func (g *gatherer) take(key string) {
 	g.x.s.budget.Spend(3 * budget.Read)
-	g.x.noteAwaited(g.wait, key)
+	if g.x.noteAwaited(g.wait, key, g.room) == recordLacksRoom {
+		g.lacksRoom = true
+		return
+	}
 	if l := g.x.Lease(key); l.Pending() && WaitsForItems(l) {
 		g.wait.Circle = g.circleThrough(key)
 	}
@@ -195,37 +204,6 @@ func (x *Txn) eachAwaited(key, name, prefix, from string, each func(*boardpb.Awa
 	awaitedTable.on(x.b).index.Ascend(awaitedID(key, name, max(prefix, from)), func(id string, r *Record[*boardpb.Awaited]) bool {
 		return strings.HasPrefix(id, within) && each(r.newest())
 	})
-}
-
-// WaitGrowth estimates how many bytes a new wait adds to the board. It counts the wait's items only if the board lacks room for
-// the worst case.
-func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
-	price := func(item string) uint64 {
-		return awaitedBytes(&boardpb.Awaited{Key: o.Key, Name: o.Name, Item: item, ResultRef: item, InputRef: item})
-	}
-	need := 2 * jobWaitBytes(&boardpb.JobWait{Key: o.Key, Name: o.Name})
-	if x.HasRoom(need + uint64(len(o.Items)+leaseTable.on(x.b).len())*price(strings.Repeat("k", MaxKeyBytes))) {
-		return need
-	}
-	for _, item := range o.Items {
-		p, _ := ParsePattern(item)
-		count := func(key string) bool {
-			x.s.budget.Spend(budget.Key)
-			if p.Match(key) {
-				need += price(key)
-			}
-			return strings.HasPrefix(key, p.Prefix())
-		}
-		switch {
-		case p.Literal():
-			count(item)
-		case x.hasChildMatching(o.Key, item):
-			x.eachAwaited(o.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool { return count(mark.Item) })
-		default:
-			x.LeaseKeys(p.Prefix(), count)
-		}
-	}
-	return need
 }
 
 // mayHaveRemoved tells whether items of a pattern are gone that a job may expect. Two kinds count: done items that retention has

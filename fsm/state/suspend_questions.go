@@ -23,13 +23,15 @@ func (x *Txn) isOfOpenQuestion(a *boardpb.Awaited) bool {
 	return l.GetQuestion() && l.Pending()
 }
 
-// cancelQuestionsOf cancels the questions of a job, unless somebody holds or still needs them. It runs in the follow-up (the
+// cancelQuestionsOf cancels the questions of a job, unless somebody holds or still needs them. It runs in the follow-up f (the
 // background work of later commits) that has dropped the job's records of them.
 //
 // If the job is not done but starts afresh, its questions stay. It will most likely ask them again, and cancelling them would let
 // the items that come after them run meanwhile.
-func (x *Txn) cancelQuestionsOf(job string, questions []string) {
-	if l := x.Lease(job); l.GetPosted() && !isDone(l) {
+func (x *Txn) cancelQuestionsOf(f *boardpb.FollowUp, questions []string) {
+	job := x.Lease(f.Key)
+	isAnotherItem := f.PostedPos != 0 && f.PostedPos != job.GetPostedPos()
+	if job.GetPosted() && !isDone(job) && !isAnotherItem {
 		return
 	}
 	slices.Sort(questions)

@@ -58,7 +58,7 @@ func awaitedBytes(a *boardpb.Awaited) uint64 {
 	for _, ref := range pinnedRefs(a) {
 		bytes += linkMemory + id + 2*len(ref)
 	}
-	return uint64(bytes)
+	return max(uint64(bytes), a.PaidBytes)
 }
 
 func pinnedRefs(a *boardpb.Awaited) []string {
@@ -67,10 +67,10 @@ func pinnedRefs(a *boardpb.Awaited) []string {
 
 // suspendIndex is what a board derives from those records.
 type suspendIndex struct {
-	waits    links              // from an item or an open pattern to the ids of its waits; the record of a child counts as a wait
-	patterns patternMap[string] // the open patterns
-	pins     links              // from a version to the ids of the Awaited that keep it
-	asked    links              // like waits, but only for the unfinished items that have an assignee
+	waits    links                  // from an item or an open pattern to the ids of its waits; the record of a child counts as a wait
+	patterns patternMap[*openWaits] // the open patterns
+	pins     links                  // from a version to the ids of the Awaited that keep it
+	asked    links                  // like waits, but only for the unfinished items that have an assignee
 }
 
 // openPatterns are the patterns of an active wait that also take in the items which are posted now. A pattern that stands
@@ -100,16 +100,29 @@ func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 	s := &b.suspend
 	for _, text := range openPatterns(old) {
 		s.waits.remove(text, id)
-		if !s.waits.has(text) {
-			p, _ := ParsePattern(text)
-			s.patterns.remove(p)
-		}
+		s.countOpen(text, old, -1)
 	}
 	for _, text := range openPatterns(w) {
-		if p, why := ParsePattern(text); why == "" && !s.waits.has(text) { // only a forged file has a bad one
-			s.patterns.add(p, text)
-		}
 		s.waits.add(text, id)
+		s.countOpen(text, w, +1)
+	}
+}
+
+// countOpen adds a wait to those of one of its open patterns, or with sign -1 takes it away.
+func (s *suspendIndex) countOpen(pattern string, w *boardpb.JobWait, sign int) {
+	p, why := ParsePattern(pattern)
+	if why != "" { // only a forged file has a bad one
+		return
+	}
+	open := s.patterns.get(p)
+	if open == nil {
+		open = &openWaits{pattern: pattern}
+		s.patterns.add(p, open)
+	}
+	open.count += sign
+	open.nameBytes += sign * (len(w.Key) + len(w.Name))
+	if open.count == 0 {
+		s.patterns.remove(p)
 	}
 }
 

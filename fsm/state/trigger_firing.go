@@ -168,11 +168,37 @@ func (s *State) HasRoomForOwedItem(board string) (fits bool) {
 // WithoutFirings runs f as if no firing took any memory. Otherwise the firings could fill the memory budget, and their own items
 // would never fit.
 func (x *Txn) WithoutFirings(f func()) {
-	var held uint64
-	for name := range x.s.owing { // the sum does not depend on the order
-		held += uint64(x.s.boards[name].firingBytes)
-	}
+	held := x.s.firingsMemory()
 	x.s.memory -= held
 	defer func() { x.s.memory += held }()
 	f()
+}
+
+func (s *State) firingsMemory() (memory uint64) {
+	for name := range s.owing { // the sum does not depend on the order
+		memory += uint64(s.boards[name].firingBytes)
+	}
+	return memory
+}
+
+// ShortageForFiring is nil if the reserve of the memory budget has room for the firing of a completion. A firing holds a copy of the
+// result and of each trigger, so a backlog that is worked off on a full board could take many times the budget. Stored firings
+// count against the reserve only here: the results that fire no trigger must still fit, because they let a pipeline drain.
+func (x *Txn) ShortageForFiring(f *boardpb.Firing) *BudgetError {
+	return x.shortageBesideFirings(uint64(stagedMemory(x, firingTable, firingMemory) + firingMemory(f)))
+}
+
+// FiringsLeaveRoomFor tells whether the firing of a result of this size would fit.
+func (x *Txn) FiringsLeaveRoomFor(resultBytes uint64) bool {
+	return x.b.firingBytes == 0 || x.shortageBesideFirings(2*recordMemory+allocated(resultBytes)) == nil
+}
+
+func (x *Txn) shortageBesideFirings(added uint64) *BudgetError {
+	memory := x.MemoryWith(0) + added
+	exempt := x.s.ExemptMemory()
+	exempt -= min(exempt, x.s.firingsMemory())
+	if firingsGrowUnchecked(x) || x.s.memoryLoad(memory, exempt) != beyondReserve {
+		return nil
+	}
+	return &BudgetError{Memory: memory}
 }

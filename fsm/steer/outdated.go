@@ -73,7 +73,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 // out the item whose job runs this retry, so that a reviewer who sends a result back may still finish its own item.
 func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
 	wentBack := lineage.Source{Link: lineage.Trigger}.Includes(user, s.item) && (s.goesBack || s.item.Status() != done)
-	hasOldInput := wentBack || lineage.CauseIsOutdated(user.Lineage)
+	hasOldInput := wentBack || r.x.IsOutdatedCause(s.item, user.Lineage)
 	return hasOldInput && !user.Cancelled && user.Key != r.ownItem
 }
 

@@ -20,7 +20,8 @@ import (
 const itemsPerCommit = 128
 
 // Fire posts the items for the events that the Txn has staged, and stores a firing for those that must wait. If the board has
-// no room for the item of a plain write (see isPlainWrite), Fire returns the refusal, and the caller must discard the Txn.
+// no room for the item of a plain write (see isPlainWrite), or not even for the firing of a completion, Fire returns the refusal,
+// and the caller must discard the Txn.
 func Fire(x *state.Txn) *boardpb.Result {
 	if !x.HasTriggers() || x.ClosedRev() > 0 {
 		return nil
@@ -45,6 +46,10 @@ func Fire(x *state.Txn) *boardpb.Result {
 				owedBytes += state.OwedItemBytes(f, t)
 			}
 			if r := board.RoomFor(x, f.Key, owedBytes); r != nil {
+				return r
+			}
+		} else if completesItem(x.Command()) {
+			if r := board.RoomForFiring(x, f); r != nil {
 				return r
 			}
 		}
@@ -75,8 +80,8 @@ func PutOff(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
-// isPlainWrite tells whether a command writes without ending an attempt. Only such a write may be refused for lack of
-// room, because a full board gets room back only when attempts end.
+// isPlainWrite tells whether a command writes without ending an attempt. Only such a write needs room for its
+// items, because a full board gets room back only when attempts end.
 func isPlainWrite(c *boardpb.Command) bool {
 	if o := c.GetTxn(); o != nil {
 		return !slices.ContainsFunc(o.Ops, func(op *boardpb.TxnOp) bool {
@@ -84,6 +89,10 @@ func isPlainWrite(c *boardpb.Command) bool {
 		})
 	}
 	return c.GetSet() != nil || c.GetAppend() != nil || c.GetEnqueue() != nil
+}
+
+func completesItem(c *boardpb.Command) bool {
+	return c.GetComplete() != nil || slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return op.GetComplete() != nil })
 }
 
 // Record stores firings for the events that the Txn has staged after Fire ran, such as those from serving the claims that

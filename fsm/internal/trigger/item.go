@@ -46,7 +46,7 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
 	x.Budget().Spend(3*budget.Change + (len(e.Value)+filelist.Bytes(e.Attachments))/bytesPerUnit)
 	x.Cite(e.Cites)
-	p.full = !p.makeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes)
+	p.full = !p.makeRoom(e.Key, itemBytes(x, e))
 	if p.full {
 		return false
 	}
@@ -67,6 +67,11 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	}
 	p.posted++
 	return true
+}
+
+// itemBytes is the room that the item with the input e needs.
+func itemBytes(x *state.Txn, e *boardpb.Entry) uint64 {
+	return state.EntryBytes(e) + state.LeaseBytes + x.GrowthOfWaits(e.Key)
 }
 
 // inputLimit is the most bytes that an item's input may have: the limit on a value, but at most a quarter of the board. An

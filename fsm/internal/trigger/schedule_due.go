@@ -42,7 +42,7 @@ func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 	e := &boardpb.Entry{Key: scheduledKey(x, t.Post, o.DueMs), Author: t.Author, Summary: summaryOf(t, duetime.Text(o.DueMs, o.UtcOffsetS)),
 		Depth: 1, Chain: t.Name, Value: scheduledInput(t, o)}
 	x.Budget().Spend(4*budget.Change + 2*len(e.Value)/bytesPerUnit)
-	if board.SpaceOfItems(x.Schema(), t) == nil || !x.MakeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes) {
+	if board.SpaceOfItems(x.Schema(), t) == nil || !x.MakeRoom(e.Key, itemBytes(x, e)) {
 		x.Discard() // keep the old history that MakeRoom dropped, since that did not help
 		x.EditTrigger(t.Name).Progress.NoRoom = true
 		return ""

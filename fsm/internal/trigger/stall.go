@@ -206,7 +206,7 @@ func postNotice(x *state.Txn, t *boardpb.Trigger, cause, reason string, more ...
 	value = appendFields(value, more)
 	e := &boardpb.Entry{Key: (&poster{x: x}).nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, cause), Depth: 1, Chain: t.Name,
 		Value: fmt.Appendf(value, `"stalled_for_ms":%d,"depth":1}`, t.StalledForMs)}
-	if board.SpaceOfItems(x.Schema(), t) == nil || !x.FitsBudgetReserve(state.EntryBytes(e)+state.LeaseBytes) {
+	if board.SpaceOfItems(x.Schema(), t) == nil || !x.FitsBudgetReserve(itemBytes(x, e)) {
 		return false
 	}
 	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, "") })
