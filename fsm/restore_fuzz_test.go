@@ -45,6 +45,7 @@ func TestARestoreOfAnyRecordsLeavesANodeAlive(outer *testing.T) {
 			return // nobody gets that far
 		}
 		r := newRig(outer)
+		r.do(levelOf(MaxLevel))
 		tried++
 		digest := saved.Digest()
 		do := func(c *boardpb.Command) *boardpb.Result {

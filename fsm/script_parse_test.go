@@ -261,7 +261,11 @@ func (s *script) operation(cmd *boardpb.Command, c *call) {
 		}
 		cmd.Op = &boardpb.Command_Tick{Tick: tick}
 	case "level":
-		cmd.Op = &boardpb.Command_Level{Level: &boardpb.Level{Level: uint32(c.uint(c.word("level")))}}
+		level := uint32(MaxLevel)
+		if word := c.word("level"); word != "newest" {
+			level = uint32(c.uint(word))
+		}
+		cmd.Op = &boardpb.Command_Level{Level: &boardpb.Level{Level: level}}
 	case "node.put":
 		n := &boardpb.Node{Id: c.word("id"), Name: c.opt("name"), RaftAddr: c.opt("raft"), GrpcAddr: c.opt("grpc"),
 			Version: c.opt("version"), MaxLevel: uint32(c.number("level"))}

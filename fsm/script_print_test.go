@@ -128,7 +128,11 @@ func eventShell(ev *boardpb.Event) *boardpb.Event {
 func (s *script) picture(v *state.View) map[string]string {
 	p := map[string]string{}
 	c := v.Cluster()
-	p["cluster"] = s.message((&boardpb.ClusterRecord{GraceUntilMs: c.GraceUntilMs, GraceMs: c.GraceMs, Level: c.Level,
+	level := c.Level
+	if level == MaxLevel { // so that no script changes when a level is added
+		level = 0
+	}
+	p["cluster"] = s.message((&boardpb.ClusterRecord{GraceUntilMs: c.GraceUntilMs, GraceMs: c.GraceMs, Level: level,
 		LeaderTerm: c.LeaderTerm, LeaderId: c.LeaderId, Nodes: c.Nodes}).ProtoReflect())
 	for _, cred := range c.Credentials {
 		shown := proto.CloneOf(cred)

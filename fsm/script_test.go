@@ -43,6 +43,7 @@ type script struct {
 	now    int64 // board time that the leader stamps
 	wall   int64 // offset of its wall clock
 	term   uint64
+	level  uint32 // to which the cluster rises before the first command; 0 once it has
 
 	known  map[string]string // random id → its name in the script
 	loops  map[string]string // "w1/a" → id of the newest loop of that name
@@ -53,7 +54,7 @@ type script struct {
 }
 
 func newScript(seed uint64) *script {
-	s := &script{seed: seed, board: state.DefaultBoard, term: 1, actors: map[string]*boardpb.Actor{},
+	s := &script{seed: seed, board: state.DefaultBoard, term: 1, level: MaxLevel, actors: map[string]*boardpb.Actor{},
 		known: map[string]string{}, loops: map[string]string{}, seqs: map[string]uint64{}, saved: map[string]*savedBoard{}}
 	s.main = New(Options{Values: memfile.NewStore(), Served: func(served []state.Served) { s.served = append(s.served, served...) }})
 	s.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
@@ -116,7 +117,17 @@ func (s *script) line(line string) error {
 	if err != nil || len(toks) == 0 {
 		return err
 	}
+	if toks[0] != "actor" && toks[0] != "from" {
+		s.begin()
+	}
 	switch toks[0] {
+	case "from": // "from level N", for a script about the rise of the level
+		if s.level == 0 || len(toks) != 3 {
+			return fmt.Errorf(`want "from level N" before the first command`)
+		}
+		level, err := strconv.ParseUint(toks[2], 10, 32)
+		s.level = uint32(level)
+		return err
 	case "actor":
 		a, err := actorOf(toks[1:])
 		s.actors[toks[1]] = a
@@ -165,6 +176,14 @@ func (s *script) line(line string) error {
 	s.served = nil
 	s.print(changes(before, s.picture(s.main.View()))...)
 	return s.oneStateOneAnswer()
+}
+
+// begin raises the cluster to the level at which the script starts.
+func (s *script) begin() {
+	if s.level > 1 {
+		s.apply(levelOf(s.level))
+	}
+	s.level = 0
 }
 
 func (s *script) print(lines ...string) {
@@ -279,7 +298,7 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 		c.ResultRef, c.YourVersion, c.YourGeneration = r.ResultRef, r.YourVersion, r.YourGeneration
 	}
 	if r.FailedOp != nil {
-		c.Value = nil // it may have been staged by the txn itself, and is nowhere
+		c.Value, c.YourLease = nil, nil // they may have been staged by the txn itself, and are nowhere
 	}
 	for _, one := range r.Results {
 		c.Results = append(c.Results, &boardpb.Result{Outcome: one.Outcome, Key: one.Key, Version: one.Version, Generation: one.Generation,
