@@ -115,12 +115,11 @@ class Cluster:
     def urls_from(self, node: int) -> list[str]:
         return self.urls[node:] + self.urls[:node]
 
-    def operator(self, url: str | None = None, strict: bool = False, **options: Any) -> raftboard.Board:
+    def operator(self, url: str | None = None, **options: Any) -> raftboard.Board:
         """Connect as an operator. With TLS, the client shows a node's certificate, which has the operator role."""
         if self.secure:
             options |= {"cacert": self.cacert, "cert": self.folder / "n0.crt", "key_file": self.folder / "n0.key"}
-        connect = raftboard.connect if strict else raftboard.Board
-        return connect(url or self.urls, timeout=60, **options)
+        return raftboard.connect(url or self.urls, timeout=60, **options)
 
     def token(self, name: str, *flags: str) -> str:
         return self.command("token", "create", name, *flags).strip()

@@ -117,7 +117,7 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as folder,
         Cluster(program(Path(folder)), Path(folder)) as cluster,
-        cluster.operator(strict=True) as board,
+        cluster.operator() as board,
     ):
         posted = board.post_all(raftboard.Item(key, text) for key, text in ITEMS.items()).posted
         print(f"Started three nodes with TLS and tokens, and posted {posted} items.")

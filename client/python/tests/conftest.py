@@ -79,7 +79,7 @@ def connect(options):
     boards = []
 
     def connect(**changes):
-        boards.append(raftboard.Board(**options | changes))
+        boards.append(raftboard.connect(**options | changes))
         return boards[-1]
 
     yield connect
@@ -90,12 +90,6 @@ def connect(options):
 @pytest.fixture
 def board(connect):
     return connect()
-
-
-@pytest.fixture
-def strict(options):
-    with raftboard.connect(**options) as board:
-        yield board
 
 
 @pytest.fixture
@@ -137,7 +131,7 @@ def start_script(options, start_program):
     """Start a program that has `board` and `options`."""
 
     def start(script, **changes):
-        prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.Board(**options)\n"
+        prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.connect(**options)\n"
         return start_program(prelude + script)
 
     return start

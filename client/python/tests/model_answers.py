@@ -147,23 +147,23 @@ def shown(answer):
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_an_answer_without_its_type_costs_one_call_and_the_named_fix_works(strict, model, call):
+def test_an_answer_without_its_type_costs_one_call_and_the_named_fix_works(board, model, call):
     def ask():
         return CALLS[call](model.url)
 
-    reason = reason_after_one_run(strict, ask)
+    reason = reason_after_one_run(board, ask)
     fix = re.search(r"pass returns=(\S+) \(from (\S+)\)", reason)
     assert fix, reason
     returns = eval(fix[1], vars(importlib.import_module(fix[2])) | {"Drink": Drink})
-    strict.retry("claims/a")
+    board.retry("claims/a")
     original = ask()
-    assert [*map(shown, in_two_attempts(strict, lambda: original, returns))] == [shown(original)] * 2
+    assert [*map(shown, in_two_attempts(board, lambda: original, returns))] == [shown(original)] * 2
 
 
 @pytest.mark.parametrize("call", ["chat", "response", "message"])
-def test_a_stored_answer_goes_back_to_the_model_as_it_came(strict, model, call):
+def test_a_stored_answer_goes_back_to_the_model_as_it_came(board, model, call):
     original = CALLS[call](model.url)
-    for answer in original, *in_two_attempts(strict, lambda: original, type(original)):
+    for answer in original, *in_two_attempts(board, lambda: original, type(original)):
         if call == "chat":
             gpt(model.url).chat.completions.create(**ASK | {"messages": [answer.choices[0].message]})
         elif call == "response":
@@ -173,38 +173,30 @@ def test_a_stored_answer_goes_back_to_the_model_as_it_came(strict, model, call):
     assert model.requests[-3] == model.requests[-2] == model.requests[-1]
 
 
-def test_another_client_gets_a_dict_and_is_told_the_type(board, strict, model, caplog):
-    with board.claim("claims/a") as lease:
-        assert lease.step("ask", CALLS["chat"], model.url)["choices"][0]["message"]["content"] == TEXT
-    assert "pass returns=ChatCompletion" in caplog.text
-    with strict.claim("claims/a") as lease:
-        assert lease.step("ask", list, returns=ChatCompletion).choices[0].message.content == TEXT
-
-
-def test_other_data_does_not_pass_for_an_answer(strict):
-    with strict.claim("claims/a") as lease, pytest.raises(ValueError, match="choices"):
+def test_other_data_does_not_pass_for_an_answer(board):
+    with board.claim("claims/a") as lease, pytest.raises(ValueError, match="choices"):
         lease.step("ask", lambda: {"error": "busy"}, returns=ChatCompletion)
 
 
 @pytest.mark.parametrize("call", [call for call in CALLS if not call.startswith("parsed")])
-def test_a_checkpoint_keeps_an_answer(strict, model, call):
+def test_a_checkpoint_keeps_an_answer(board, model, call):
     original = CALLS[call](model.url)
 
     class State(TypedDict):
         answer: type(original)
 
     for node in lambda _: {"answer": original}, pytest.fail:
-        graph = one_node(State, lambda state, node=node: node(state)).compile(saver := RaftboardSaver(strict))
-        with strict.claim("claims/a"):
+        graph = one_node(State, lambda state, node=node: node(state)).compile(saver := RaftboardSaver(board))
+        with board.claim("claims/a"):
             assert shown(saver.run("t", graph, {})["answer"]) == shown(original)
 
 
-def test_a_checkpoint_keeps_the_parsed_answer_inside_a_message(strict, model):
+def test_a_checkpoint_keeps_the_parsed_answer_inside_a_message(board, model):
     class State(MessagesState):
         drink: Drink
 
     builder = one_node(State, lambda state: {"messages": chat(model.url).invoke("A drink?", response_format=Drink)})
     for _ in range(2):
-        graph = builder.compile(saver := RaftboardSaver(strict))
-        with strict.claim("claims/a"):
+        graph = builder.compile(saver := RaftboardSaver(board))
+        with board.claim("claims/a"):
             assert saver.run("t", graph, {})["messages"][0].additional_kwargs["parsed"] == Drink(name="tea")

@@ -1,6 +1,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from refusals import not_granted, refused
 
 import raftboard
 
@@ -74,11 +75,10 @@ def test_a_phase_is_locked_completed_and_awaited(board, bob):
     with board.lock_phase("research") as lock:
         lock.write({"draft": 1})
     with ThreadPoolExecutor() as pool, board.lock_phase("research") as lock:
-        with board.lock_phase("research") as second:
-            assert not second and second.outcome == "held"
-        assert bob.read_phase("research", wait=0.01) is None
+        assert not_granted(board.lock_phase("research")).code == "held"
+        assert "wait longer" in refused(bob.read_phase, "research", wait=0.01).hint
         waiting = pool.submit(bob.read_phase, "research", wait=60)
-        assert lock.complete().json["missing"] == ["sources"]
+        assert refused(lock.complete).result.missing == ["sources"]
         assert lock.write({"sources": []}, delete_keys=["draft"]) and lock.complete()
     assert waiting.result().data == {"sources": []}
     assert bob.write_phase("report", {"text": None}, version_read=0, complete=True)
@@ -101,7 +101,7 @@ def test_a_phase_lock_is_renewed(board):
 def test_a_conflict_in_a_phase_is_resolved(board):
     board.define_phase("a")
     board.write_phase("a", {"x": 1}, version_read=0)
-    conflict = board.write_phase("a", {"x": 2}, version_read=0)
+    conflict = refused(board.write_phase, "a", {"x": 2}, version_read=0).result
     assert conflict.outcome == "conflict"
     assert board.resolve_phase("a", "local", {"x": 2}, version_read=0, version_seen=conflict.version)
     assert board.read_phase("a").data == {"x": 2}
@@ -112,7 +112,7 @@ def test_an_escalated_conflict_is_listed_settled_and_audited(board):
     board.write_phase("a", {"x": 1}, version_read=0)
     check = board.detect_conflict("a", version_read=0, keys=["x"])
     assert (check.conflict, check.overlap, check.mergeable) == (True, ["x"], False)
-    assert board.write_phase("a", {"x": 2}, version_read=0).overlap == ["x"]
+    assert refused(board.write_phase, "a", {"x": 2}, version_read=0).result.overlap == ["x"]
     escalated = board.resolve_phase("a", "escalate", {"x": 2}, version_read=0, version_seen=check.version_current)
     [conflict] = board.phase_conflicts()
     assert (conflict.id, conflict.local, conflict.current) == (escalated.conflict_id, {"x": 2}, {"x": 1})

@@ -207,12 +207,12 @@ def work(request, options):
             return function(argument)
 
         async def main():
-            async with raftboard.AsyncBoard(**connection) as board:
+            async with raftboard.connect_async(**connection) as board:
                 return await getattr(board, method)("claims/*", call, until_empty=True, max_attempts=1, **more)
 
         if request.param.startswith("async"):
             return asyncio.run(main())
-        with raftboard.Board(**connection) as board:
+        with raftboard.connect(**connection) as board:
             return getattr(board, method)("claims/*", function, until_empty=True, max_attempts=1, **more)
 
     return run
@@ -231,24 +231,26 @@ def test_a_job_gets_its_files_and_those_of_its_prerequisites(board, work, file, 
     assert board.download("claims/b", tmp_path)[0].read_bytes() == b"AB"
 
 
-def test_a_job_is_told_of_files_outside_its_scope(binary, tmp_path, file):
+def test_a_job_does_not_run_without_files_outside_its_scope(binary, tmp_path, file):
     with Cluster(binary, tmp_path, size=1) as node:
         wide, narrow = (node.token("w", "--role=orchestrator", *flags) for flags in ([], ["--keys=claims/b"]))
-        with raftboard.Board(node.urls, cacert=node.cacert, token=wide, timeout=60) as board:
+        with raftboard.connect(node.urls, cacert=node.cacert, token=wide, timeout=60) as board:
             own = until_the_store_works(board, file("own"))
             board.post_all([Item("claims/a", 1), Item("claims/b", 1, needs=["claims/a"], attach=own)])
             with board.claim("claims/a") as lease:
                 lease.complete(attach=[file("secret")])
-            with raftboard.Board(node.urls, cacert=node.cacert, token=narrow, timeout=60) as worker:
-                worker.work("claims/b", lambda lease: list(tree(lease.input_dir)), until_empty=True, max_attempts=1)
-            assert rows(board)["b"].result == ["own"]
-            assert "does not get the files of claims/a" in board.logs("claims/b").text
-            for key in ("claims/a", "claims/b"):
-                board.retry(key, status="done")
+            with (
+                raftboard.connect(node.urls, cacert=node.cacert, token=narrow) as worker,
+                pytest.raises(raftboard.Stuck),
+            ):
+                worker.work("claims/b", lambda lease: "ran", until_empty=True, max_attempts=1)
+            assert "the files of claims/a are withheld" in board.get("claims/b").json["lease"]["reason"]
+            for key, status in ("claims/a", "done"), ("claims/b", "parked"):
+                board.retry(key, status=status)
                 with board.claim(key) as lease:
                     board.request("POST", f"claims/{lease.handle}/failed-files", {"attachments": [own[0].json]})
                     lease.complete()
-            with raftboard.Board(node.urls, cacert=node.cacert, token=narrow, timeout=60) as worker:
+            with raftboard.connect(node.urls, cacert=node.cacert, token=narrow, timeout=60) as worker:
                 assert worker.download("claims/b@failed", tmp_path / "got")
                 with pytest.raises(raftboard.Error, match="forbidden"):
                     worker.download("claims/a@failed", tmp_path / "got")
@@ -495,18 +497,16 @@ def test_a_result_outlasts_an_outage_that_is_longer_than_its_lease(binary, tmp_p
         assert names(rows(board)["a"]) == ["out"]
 
 
-@pytest.mark.parametrize("level", [4, 5])
 @needs_unix("Windows has no executable bit")
-def test_mutate_keeps_programs_and_files_of_one_name(binary, tmp_path, file, level):
+def test_mutate_keeps_programs_and_files_of_one_name(binary, tmp_path, file):
     (tool := file("tool")).chmod(0o755)
-    flags = (f"--max-feature-level={level}",)
-    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
         until_the_store_works(board, tool)
         board.set("draft", 1, attach=[tool, file("images/1.png"), file("masks/1.png")])
         assert board.mutate("draft", lambda value: value + 1)
         board.download("draft", got := tmp_path / "got")
     assert {name: os.access(got / name, os.X_OK) for name in tree(got)} == {
-        "tool": level == 5,
+        "tool": True,
         "images/1.png": False,
         "masks/1.png": False,
     }
@@ -606,7 +606,7 @@ def test_completing_an_inherited_lease_attaches_the_output_directory(
     node, options, board, file, python_environment, configure, jobs
 ):
     script = """import os, shutil, raftboard
-with raftboard.Board() as board, board.adopt() as lease:
+with raftboard.connect() as board, board.adopt() as lease:
     shutil.copy(lease.input_dir / "a", os.environ["RAFTBOARD_OUT"] + "/copy")
     lease.complete("itself")"""
     board.post("claims/a", 1, attach=[file("a")])

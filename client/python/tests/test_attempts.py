@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
-from cluster import Cluster
 from systems import needs_fork, needs_sigterm
 
 import raftboard
@@ -41,7 +40,7 @@ def work(request, options):
         async def awaitable(leases):
             return function(leases)
 
-        board = (raftboard.Board if blocking else raftboard.AsyncBoard)(**options | (client or {}))
+        board = (raftboard.connect if blocking else raftboard.connect_async)(**options | (client or {}))
         arguments = {"until_empty": True, "max_attempts": 1, "retry_after": 0} | arguments
         method, size = (board.work_batch, {"size": 4}) if batch else (board.work, {})
         with suppress(Stuck):
@@ -238,7 +237,7 @@ def test_the_log_shows_where_an_overdue_job_hung(board, options, blocking):
         if blocking:
             board.work("claims/*", hang_blocking, **limits)
         else:
-            asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", hang_async, **limits))
+            asyncio.run(raftboard.connect_async(**options).work("claims/*", hang_async, **limits))
     ended.set()
     assert "in hang_" in board.logs("claims/0").text.split('File "')[1]
 
@@ -285,17 +284,20 @@ async def blocking_the_loop(lease):
         ('board.work("claims/*", job)', -signal.SIGTERM),
         ('board.work("claims/*", job, concurrency=4)', -signal.SIGTERM),
         ('board.work_batch("claims/*", lambda leases: job(leases[0]), size=2)', -signal.SIGTERM),
-        ('asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", blocking_the_loop))', -signal.SIGTERM),
+        ('asyncio.run(raftboard.connect_async(**options).work("claims/*", blocking_the_loop))', -signal.SIGTERM),
         ('signal.signal(signal.SIGTERM, lambda *_: sys.exit(7)); board.work("claims/*", job)', 7),
     ],
 )
 @needs_sigterm
-def test_sigterm_gives_the_items_back(board, start_script, call, status):
+def test_a_second_sigterm_gives_the_items_back(board, start_script, call, status):
     post(board)
     worker = start_script(HANGING_JOB + call + '\nprint("went on", flush=True)')
     assert worker.stdout.readline() == "began\n"
     worker.terminate()
-    assert (worker.communicate(timeout=60), worker.returncode) == (("", ""), status)
+    assert "got SIGTERM" in worker.stderr.readline()
+    if status < 0:  # The program's own handler acts on the first.
+        worker.terminate()
+    assert (worker.communicate(timeout=60)[0], worker.returncode) == ("", status)
     assert [row["attempts"] for row in board.claims(state="free")] == [0]
     assert "last words" in board.request("GET", "logs", key="claims/0", generation=1)["pieces"][0]["text"]
 
@@ -369,34 +371,10 @@ def test_batches_stay_full_under_a_running_limit(board):
     assert sizes == [16] * 10
 
 
-def test_a_worker_that_logs_works_below_level_4(binary, tmp_path, caplog):
-    def job(lease):
-        lease.logger.info("hello")
-        if lease.input:
-            eventually(lambda: "needs feature level 4" in caplog.text)
-
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=3",)) as node,
-        node.operator() as board,
-    ):
-        post(board, 2)
-        assert board.work("claims/*", job, until_empty=True, max_attempts=1) == WorkSummary(done=2)
-
-
-@pytest.mark.parametrize("field", [b"process", b"report"])
-def test_a_node_that_does_not_know_a_field_gets_the_request_without_it(board, relay, field):
-    body = rb'{"code":"bad_request","message":"the field \"%b\" is unknown"}' % field
-    head = b"HTTP/1.1 400 Bad\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
-    relay.own_answers, relay.own_answers_for = [head + body] * 100, b'"%b":' % field
-    post(board)
-    assert relay.board.work("claims/*", lambda lease: lease.logger.info("hi"), until_empty=True) == WorkSummary(done=1)
-    assert len(relay.own_answers) < 100 and board.logs("claims/0").text == "hi\n"
-
-
 CHILD = """
 import raftboard
 
-with raftboard.Board() as board, board.adopt() as lease:
+with raftboard.connect() as board, board.adopt() as lease:
     lease.logger.info("in slot %d", lease.slot)
     lease.progress("half", tokens=4)
 """

@@ -9,8 +9,8 @@ import subprocess
 import threading
 
 import pytest
-from cluster import ROOT, Cluster
-from relay import Relay
+from cluster import ROOT
+from refusals import not_granted
 from systems import needs_shell, send_signal
 
 import raftboard
@@ -40,30 +40,23 @@ def posted_routes(relay):
     return [match[1].decode() for match in found if match and match[1] not in (b"/ended", b"/report")]
 
 
-def no_route():
-    """What a node without batches answers."""
-    body = b'{"code":"bad_request","field":"path","message":"there is no route"}'
-    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
-    return head + body
-
-
 def assert_no_attempt_was_used(board, count):
     with board.claim_batch("claims/*", 256) as leases:
         assert [lease.attempt for lease in leases] == [1] * count
 
 
 def test_a_batch_has_an_answer_for_each_item(board, relay):
-    with board.claim_batch("claims/*", 8, wait=0.1) as leases:
-        assert leases == board.finish_batch(leases, []) == []
+    assert not_granted(board.claim_batch("claims/*", 8, wait=0.1)).code == "timeout"
     post(board, 8)
     with relay.board.claim_batch("claims/*", 10) as leases:
         board.cancel("claims/1")
         with pytest.raises(ValueError, match="needs as many results"):
             relay.board.finish_batch(leases, [1])
         outcomes = [None, 1, ValueError("no"), Permanent("never"), RetryAfter(600), StopWork()]
-        answers = relay.board.finish_batch(leases[:6], outcomes)
-        assert [answer.outcome for answer in answers] == ["ok", "no_lease", "ok", "ok", "ok", "ok"]
-        assert not answers[1] and leases[1].cancelled
+        with pytest.raises(raftboard.LeaseLost) as raised:
+            relay.board.finish_batch(leases[:6], outcomes)
+        answers = [row.get("code") or row["outcome"] for row in raised.value.json["results"]]
+        assert answers == ["ok", "no_lease", "ok", "ok", "ok", "ok"] and leases[1].cancelled
         leases[6].complete(6)
     assert posted_routes(relay) == ["/batch", "/finish", "/complete", "/finish"]
     assert results(board) == [None, 6]
@@ -129,7 +122,7 @@ def test_results_that_exceed_one_request_are_all_stored(board):
 
 def test_each_item_of_an_async_batch_ends_in_its_own_way(board, options):
     post(board, 8)
-    client = raftboard.AsyncBoard(**options)
+    client = raftboard.connect_async(**options)
 
     async def job(leases):
         if len(leases) < 8:
@@ -140,9 +133,9 @@ def test_each_item_of_an_async_batch_ends_in_its_own_way(board, options):
 
     with pytest.raises(Stuck) as stuck:
         asyncio.run(client.work_batch("claims/*", job, size=8, until_empty=True, max_attempts=2, retry_after=0))
-    assert stuck.value.summary == WorkSummary(done=5, failed=4, cancelled=1, postponed=1)
-    assert results(board) == [0, "by itself", 9, 25, 49]
-    assert [row["key"] for row in board.claims(state="parked")] == ["claims/4", "claims/6"]
+    assert stuck.value.summary == WorkSummary(done=4, failed=4, cancelled=1, postponed=1)
+    assert results(board) == [0, "by itself", 9, 25]
+    assert [row["key"] for row in board.claims(state="parked")] == ["claims/4", "claims/6", "claims/7"]
 
 
 @pytest.mark.parametrize("fault", ["raises", "gives up", "miscounts"])
@@ -162,26 +155,23 @@ def test_an_item_that_ends_every_batch_is_parked_alone(board, fault):
     assert counts(board) == {"done": 8, "parked": 1}
 
 
-@pytest.mark.parametrize("level", [1, 2, 3])
-def test_a_retried_item_runs_alone_and_nothing_is_given_back(binary, tmp_path, level):
+def test_a_retried_item_runs_alone_and_nothing_is_given_back(board):
     calls = []
 
     def job(leases):
         calls.append([lease.input for lease in leases])
         return [(lease.generation, counts(board)["held"] - len(leases)) for lease in leases]
 
-    flags = (f"--max-feature-level={level}",)
-    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
-        for n in range(6):
-            board.post(f"claims/{n}", n)
-            if n in (2, 3):
-                with board.claim(f"claims/{n}") as lease:
-                    lease.fail("out of memory", retry_after=0)
-        assert board.work_batch("claims/*", job, size=8, until_empty=True) == WorkSummary(done=6)
-        grants, waiting = zip(*(board.get(f"claims/{n}").value for n in range(6)), strict=True)
+    for n in range(6):
+        board.post(f"claims/{n}", n)
+        if n in (2, 3):
+            with board.claim(f"claims/{n}") as lease:
+                lease.fail("out of memory", retry_after=0)
+    assert board.work_batch("claims/*", job, size=8, until_empty=True) == WorkSummary(done=6)
+    grants, waiting = zip(*(board.get(f"claims/{n}").value for n in range(6)), strict=True)
     assert grants == (1, 1, 2, 2, 1, 1)
     assert calls == [[0, 1], [2], [3], [4, 5]]
-    assert max(waiting) == (0 if level == 3 else 1)
+    assert max(waiting) == 0
 
 
 def test_a_full_board_takes_the_results_that_fit_and_no_more_is_claimed(board, configure):
@@ -210,19 +200,6 @@ def test_a_full_board_does_not_let_the_next_worker_lose_the_same_result(board, c
     with pytest.raises(raftboard.Error, match="the worker takes no item"):
         board.work("claims/*", job, concurrency=2, until_empty=True)
     assert runs == ["claims/0", "claims/1"]
-
-
-def test_a_refused_release_does_not_cost_the_results_behind_it(binary, tmp_path):
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,
-        Relay(node.http[0]) as relay,
-        raftboard.Board(relay.url, name="alice", timeout=60) as board,
-    ):
-        post(board, 3)
-        relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/finish"
-        with pytest.raises(raftboard.Error, match="not_active"):
-            board.work_batch("claims/*", lambda leases: [RetryAfter(1), 1, 4], size=3, until_empty=True)
-        assert counts(board).get("done") == 2
 
 
 def test_a_worker_that_stops_in_an_outage_names_the_results_that_it_could_not_store(board, relay, connect, caplog):
@@ -255,7 +232,7 @@ def test_a_stop_in_an_outage_names_the_results(board, relay, connect, caplog):
 
 def test_a_job_is_stopped_at_its_time_limit_and_when_its_last_item_is_cancelled(board, options):
     post(board, 2)
-    client = raftboard.AsyncBoard(**options)
+    client = raftboard.connect_async(**options)
 
     async def hang(leases):
         await asyncio.Event().wait()
@@ -290,7 +267,7 @@ def test_a_worker_that_stops_keeps_its_results_and_claims_no_more(board):
     assert_no_attempt_was_used(board, 3)
 
 
-def test_ctrl_c_gives_a_batch_back(board, start_script):
+def test_a_second_ctrl_c_gives_a_batch_back(board, start_script):
     post(board, 3)
     worker = start_script(
         "import signal\nsignal.signal(signal.SIGINT, signal.default_int_handler)\n"
@@ -299,29 +276,11 @@ def test_ctrl_c_gives_a_batch_back(board, start_script):
     )
     assert worker.stdout.readline() == "3\n"
     send_signal(worker, signal.SIGINT)
+    assert "got SIGINT" in worker.stderr.readline()
+    send_signal(worker, signal.SIGINT)
     assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
     with board.claim_batch("claims/*", 3, wait=60) as leases:
         assert [lease.attempt for lease in leases] == [1] * 3
-
-
-def test_a_node_without_batches_gets_the_items_one_by_one(board, relay):
-    post(board, 3)
-    relay.own_answers, relay.own_answers_for = [no_route()] * 3, b"/claims/batch"
-    with relay.board.claim_batch("claims/*", 3) as leases:
-        relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/finish"
-        assert all(relay.board.finish_batch(leases, squares(leases)))
-    assert results(board) == [0, 1, 4]
-    assert posted_routes(relay) == ["/complete"] * 3
-
-
-def test_a_node_without_batches_is_asked_for_nothing_after_a_retried_item(board, relay):
-    post(board, 1)
-    with board.claim("claims/0") as lease:
-        lease.fail("out of memory", retry_after=0)
-    board.post("claims/1", 1)
-    relay.own_answers, relay.own_answers_for = [no_route()], b"/claims/batch"
-    with relay.board.claim_batch("claims/*", 2, retries_alone=True) as leases:
-        assert [lease.attempt for lease in leases] == [2]
 
 
 def test_permanent_parks_a_single_item(board):

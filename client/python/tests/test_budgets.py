@@ -1,6 +1,7 @@
 """Budgets and fair turns as parts of a queue's rule."""
 
 import pytest
+from refusals import not_granted
 
 from raftboard import Error, Item, Stuck
 
@@ -15,8 +16,7 @@ def test_a_spent_budget_stops_the_queue_until_it_is_raised(board, caplog):
     with board.claim("claims/a") as lease:
         lease.progress("paid", usd=0.75)
         lease.complete(1)
-    with board.claim("claims/b") as lease:
-        assert lease.why == "budget"
+    assert not_granted(board.claim("claims/b")).json["field"] == "budget"
     [rule] = board.resume_queue("claims/*")
     assert [(b.spent, b.stops, b.unreported) for b in rule.budgets] == [(0, False, 1), (0.75, True, 0)]
     assert "has spent its budget usd=0.5" in caplog.text

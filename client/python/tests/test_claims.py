@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import pytest
 from cluster import Cluster
+from refusals import not_granted, refused
 from systems import needs_shell
 
 import raftboard
@@ -15,19 +16,16 @@ def record(board, key="claims/a"):
     return board.get(key).json["lease"]
 
 
-def test_a_claim_that_is_not_granted_is_false(board):
-    with board.claim("claims/a") as lease, board.claim("claims/a") as second:
-        assert lease and not second
-        assert (second.outcome, second.holder) == ("held", "alice")
-        with pytest.raises(LeaseLost, match="held"):
-            second.complete()
-        with board.claim_all(["claims/a", "claims/b"]) as leases:
-            assert leases == []
+def test_a_claim_that_is_not_granted_says_why(board):
+    with board.claim("claims/a"):
+        second = not_granted(board.claim("claims/a"))
+        assert (second.code, second.json["holder"]) == ("held", "alice")
+        not_granted(board.claim_all(["claims/a", "claims/b"]))
     with board.claim_all(["claims/a", "claims/b"]) as (a, b):
         a.complete()
         assert b.key == "claims/b"
-    with board.claim("claims/a", wait=600) as done, board.claim(next="claims/*", wait=0.05) as none:
-        assert (done.outcome, none.outcome) == ("done", "timeout")
+    assert not_granted(board.claim("claims/a", wait=600)).code == "done"
+    assert not_granted(board.claim(next="claims/*", wait=0.05)).code == "timeout"
     assert list(board.claims()) == []
 
 
@@ -48,7 +46,7 @@ def test_a_lease_is_renewed_while_the_event_loop_is_blocked_and_lost_when_cut_of
     async def outlives(ttl):
         relay.cut_off = renewed = False
         with pytest.raises(LeaseLost):
-            async with raftboard.AsyncBoard(**options | {"url": relay.url}).claim(f"claims/{ttl}", ttl=ttl) as lease:
+            async with raftboard.connect_async(**options | {"url": relay.url}).claim(f"claims/{ttl}", ttl=ttl) as lease:
                 threading.Event().wait(1.2 * ttl)
                 renewed = not lease.lost
                 relay.cut_off = True
@@ -105,7 +103,7 @@ def test_a_grant_that_is_on_its_way_to_a_cancelled_task_is_given_back(board, opt
         return True
 
     async def claim():
-        async with raftboard.AsyncBoard(**options | {"url": relay.url}).claim(next="claims/*", wait=wait):
+        async with raftboard.connect_async(**options | {"url": relay.url}).claim(next="claims/*", wait=wait):
             pytest.fail("the task was cancelled")
 
     async def main():
@@ -142,11 +140,12 @@ def test_a_backlog_is_ordered_checked_and_posted_once(board):
         with pytest.raises(ValueError):
             board.post_all([*chain, last])
     assert board.post_all([]) == raftboard.Posted()
-    assert board.post_all([*chain, Item("claims/2000", 0)]) == raftboard.Posted(2001, 0, 0)
-    assert board.post_all([*chain, Item("claims/2000", 1)]) == raftboard.Posted(0, 2001, 1)
+    assert board.post_all([*chain, Item("claims/2000", 0)]) == raftboard.Posted(2001, 0)
+    counts = refused(board.post_all, [*chain, Item("claims/2000", 1)]).json
+    assert (counts["posted"], counts["existing"], counts["different"]) == (0, 2001, 1)
     assert board.counts("claims/*")["blocked"] == 2000
     assert board.post_all(Item(f"claims/large-{n}", "x" * 60_000) for n in range(30)).posted == 30
-    assert not board.post("claims/0", 0)
+    refused(board.post, "claims/0", 0)
     board.post("claims/urgent", 0, priority=0)
     with board.claim(next="claims/*") as lease:
         assert lease.key == "claims/urgent"
@@ -170,22 +169,18 @@ def test_a_worker_runs_items_side_by_side_and_retries_failures(board):
     assert [item.result for item in board.results("claims/*")] == [n**2 for n in range(210)]
 
 
-@pytest.mark.parametrize(
-    ("function", "reason"),
-    [(lambda _: 1 / 0, "ZeroDivisionError"), (lambda _: {1}, "JSON")],
-)
-def test_a_worker_parks_an_item_that_keeps_failing(board, function, reason):
+def test_a_worker_parks_an_item_that_keeps_failing(board):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
     with pytest.raises(raftboard.Stuck, match=r"put claims/a back with board\.retry"):
-        board.work("claims/*", function, until_empty=True, max_attempts=2, retry_after=0)
+        board.work("claims/*", lambda _: 1 / 0, until_empty=True, max_attempts=2, retry_after=0)
     assert record(board)["attempts"] == 2
-    assert reason in record(board)["reason"]
+    assert "ZeroDivisionError" in record(board)["reason"]
 
 
 def test_a_fault_of_the_worker_costs_no_attempt(board):
     board.post("claims/a", 1)
     watch = board.watch("claims/a", kinds=["release"])
-    with pytest.raises(raftboard.StopWork, match="AsyncBoard"):
+    with pytest.raises(raftboard.StopWork, match="connect_async"):
         board.work("claims/*", asyncio.sleep)
     next(watch)
     assert record(board)["attempts"] == 0
@@ -211,7 +206,7 @@ def test_a_worker_keeps_its_result_through_an_outage(board, connect, relay, capl
 @pytest.mark.parametrize("cancel", [False, True])
 def test_stopping_a_worker_finishes_its_item_and_cancelling_gives_it_back(options, relay, cancel):
     async def main():
-        board = raftboard.AsyncBoard(**options | {"url": relay.url})
+        board = raftboard.connect_async(**options | {"url": relay.url})
         began, stop = asyncio.Event(), asyncio.Event()
 
         async def function(lease):

@@ -3,14 +3,14 @@ import pytest
 import raftboard
 
 
-def test_delete_all_deletes_what_matches_and_nothing_else(strict):
-    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(1100))
-    strict.set("draft", 1)
+def test_delete_all_deletes_what_matches_and_nothing_else(board):
+    board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(1100))
+    board.set("draft", 1)
     with pytest.raises(ValueError):
-        strict.delete_all("")
-    assert strict.delete_all("claims/*") == 1100
-    assert strict.delete_all("claims/*") == 0
-    assert list(strict.keys()) == ["draft"]
+        board.delete_all("")
+    assert board.delete_all("claims/*") == 1100
+    assert board.delete_all("claims/*") == 0
+    assert list(board.keys()) == ["draft"]
 
 
 def test_delete_all_spares_keys_that_changed_or_are_not_ours(relay, bob):
@@ -32,7 +32,7 @@ def test_delete_all_spares_keys_that_changed_or_are_not_ours(relay, bob):
     assert spared["draft"] == "it changed after it was listed"
 
 
-def test_delete_all_deletes_items_that_need_each_other(strict):
-    strict.post("claims/0", 0)
-    strict.post_all(raftboard.Item(f"claims/{n}", n, needs=[f"claims/{n - 1}"]) for n in range(1, 4))
-    assert strict.delete_all("claims/*") == 4
+def test_delete_all_deletes_items_that_need_each_other(board):
+    board.post("claims/0", 0)
+    board.post_all(raftboard.Item(f"claims/{n}", n, needs=[f"claims/{n - 1}"]) for n in range(1, 4))
+    assert board.delete_all("claims/*") == 4

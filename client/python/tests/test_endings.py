@@ -7,7 +7,7 @@ import sys
 import threading
 
 import pytest
-from cluster import Cluster
+from refusals import refused
 from systems import OWN_SIGNAL, send_signal
 
 import raftboard
@@ -23,8 +23,8 @@ def work(options, function, *, blocking, **arguments):
         return function(lease)
 
     if blocking:
-        return raftboard.Board(**options).work("claims/*", function, until_empty=True, **arguments)
-    return asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", awaitable, until_empty=True, **arguments))
+        return raftboard.connect(**options).work("claims/*", function, until_empty=True, **arguments)
+    return asyncio.run(raftboard.connect_async(**options).work("claims/*", awaitable, until_empty=True, **arguments))
 
 
 @pytest.mark.parametrize("blocking", [True, False])
@@ -79,20 +79,12 @@ def test_an_exit_from_a_signal_handler_stops_the_worker_and_costs_no_attempt(boa
     assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
 
 
-@pytest.mark.parametrize(
-    ("failures", "max_attempts", "warnings"), [(2, None, 0), (3, None, 1), (5, None, 1), (3, 9, 0)]
-)
-def test_a_worker_without_a_limit_warns_at_the_third_failure(board, caplog, failures, max_attempts, warnings):
+def test_a_worker_with_zero_as_its_limit_keeps_trying(board):
     board.post("claims/a", 1)
     summary = board.work(
-        "claims/*",
-        lambda lease: 1 / (lease.attempt > failures),
-        until_empty=True,
-        retry_after=0,
-        max_attempts=max_attempts,
+        "claims/*", lambda lease: 1 / (lease.attempt > 5), until_empty=True, retry_after=0, max_attempts=0
     )
-    assert summary == raftboard.WorkSummary(done=1, failed=failures)
-    assert caplog.text.count("pass max_attempts") == warnings
+    assert summary == raftboard.WorkSummary(done=1, failed=5)
 
 
 @pytest.mark.parametrize(
@@ -122,7 +114,7 @@ def test_a_txn_may_end_the_item_of_its_block(board, verb, status):
     board.post("claims/a", 1)
     with board.claim("claims/a") as lease:
         ops = [{"append": {"key": "facts/a", "value": 1}}, {verb: {"key": lease.key, "generation": lease.generation}}]
-        assert not board.txn(ops, guards=[{"exists": "draft"}], lease=lease.handle)
+        refused(board.txn, ops, guards=[{"exists": "draft"}], lease=lease.handle)
         assert lease.heartbeat()
         assert board.txn(ops, lease=lease.handle)
         assert not lease.wait_lost()
@@ -167,19 +159,19 @@ board.work("claims/*", job, concurrency=3, ttl=600)
 """
 
 
-@pytest.mark.parametrize("finished", [0, 2])
+@pytest.mark.parametrize("finished", [0, 3])
 def test_ctrl_c_says_what_it_waits_for_and_a_second_one_gives_that_back(board, start_script, tmp_path, finished):
     board.post_all(Item(f"claims/{n}", tmp_path / "finish") for n in range(3))
     worker = start_script(HANGING_WORKER)
     assert [worker.stdout.readline() for _ in range(3)] == ["began\n"] * 3
     send_signal(worker, signal.SIGINT)
     notice = worker.stderr.readline()
-    assert notice.count("claims/") == 2 and "Ctrl-C again" in notice
+    assert notice.count("claims/") == 3 and "a second signal" in notice
     if finished:
         (tmp_path / "finish").touch()
     else:
         send_signal(worker, signal.SIGINT)
-    assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
+    assert ("KeyboardInterrupt" in worker.communicate(timeout=60)[1]) == (not finished)
     assert board.counts("claims/*")["done"] == finished
     assert [row["attempts"] for row in board.claims(state="free")] == [0] * (3 - finished)
 
@@ -208,23 +200,10 @@ def test_the_board_parks_an_item_that_kills_its_workers(board, start_script):
     assert (record(board)["status"], record(board)["attempts"]) == ("parked", 2)
 
 
-def test_below_level_3_the_worker_parks_an_item_itself(binary, tmp_path):
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,
-        node.operator() as board,
-    ):
-        board.post_all([Item("claims/a", 0), Item("claims/b", 1)])
-        with pytest.raises(raftboard.Error, match="not_active"), board.claim("claims/a", max_attempts=2):
-            pytest.fail("the limit would be ignored")
-        with pytest.raises(raftboard.Stuck):
-            board.work("claims/*", lambda lease: 1 / lease.input, until_empty=True, max_attempts=2, retry_after=0)
-        assert (record(board)["attempts"], record(board, "claims/b")["status"]) == (2, "done")
-
-
 CHILD = """
 import raftboard
 
-with raftboard.Board() as board, board.adopt() as lease:
+with raftboard.connect() as board, board.adopt() as lease:
     if lease.key == "claims/a":
         lease.complete(lease.input + 1)
     elif lease.attempt == 1:

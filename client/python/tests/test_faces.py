@@ -90,12 +90,18 @@ def test_getting_started_connects_an_agent_in_three_ways(binary, node, tmp_path)
 
 @needs_program("curl")
 def test_twenty_claims_over_all_faces_have_one_winner(board, binary, node, options, curl, claim_by_mcp):
+    def claim_in_python():
+        try:
+            return leases.enter_context(board.claim("claims/a")).json["outcome"]
+        except raftboard.NotGranted as error:
+            return error.code
+
     start, leases = threading.Barrier(20), ExitStack()
     flags = f"--endpoints={node.grpc[0]}", f"-b={options['board']}", "--as=alice", "--timeout=1m", "-o=json"
     faces = [
         lambda: curl("claims", '{"key":"claims/a"}')["outcome"],
         lambda: "ok" if "\nlease: " in (text := claim_by_mcp("claims/a")) else text.partition(":")[0],
-        lambda: leases.enter_context(board.claim("claims/a")).outcome,
+        claim_in_python,
         lambda: json.loads(output(binary, "claim", "claims/a", *flags))["outcome"],
     ]
 

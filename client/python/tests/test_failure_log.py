@@ -14,7 +14,7 @@ class Terminal(io.StringIO):
 
 
 @pytest.mark.parametrize("has_file", [False, True])
-def test_only_a_terminal_gets_one_traceback_and_a_count(has_file, strict, monkeypatch):
+def test_only_a_terminal_gets_one_traceback_and_a_count(has_file, board, monkeypatch):
     def job(lease):
         raise RuntimeError(f"no model for {lease.key}" if lease.input < 20 else "another reason")
 
@@ -22,11 +22,11 @@ def test_only_a_terminal_gets_one_traceback_and_a_count(has_file, strict, monkey
     monkeypatch.setattr(log, "handlers", [logging.StreamHandler(stream) for stream in streams])
     monkeypatch.setattr(log, "propagate", False)
     monkeypatch.setattr(_failure_log, "COUNT_EVERY", 3600)
-    strict.post_all(raftboard.Item(f"claims/{n:02}", n) for n in range(21))
+    board.post_all(raftboard.Item(f"claims/{n:02}", n) for n in range(21))
     with pytest.raises(raftboard.Stuck):
-        strict.work("claims/*", job, until_empty=True, max_attempts=1, ride_out=0)
+        board.work("claims/*", job, until_empty=True, max_attempts=1)
     text = streams[-1].getvalue()
     assert text.count("Traceback") == (21 if has_file else 1)
     assert ("19 more failures with RuntimeError: no model for KEY" in text) != has_file
     assert "another reason" in text
-    assert "Traceback" in strict.logs("claims/07").text
+    assert "Traceback" in board.logs("claims/07").text

@@ -18,9 +18,7 @@ def run_commands(node, error):
     return [command[0] for command in commands]
 
 
-@pytest.mark.parametrize("client", ["board", "strict"])
-def test_a_board_at_its_own_limit(node, configure, request, client):
-    board = request.getfixturevalue(client)
+def test_a_board_at_its_own_limit(node, configure, board):
     configure("max_board_bytes=1024")
     with pytest.raises(raftboard.Error, match="limit_board_bytes") as refused:
         board.post("claims/a", "x" * 5000)
@@ -28,23 +26,23 @@ def test_a_board_at_its_own_limit(node, configure, request, client):
     board.post("claims/a", "x" * 5000)
 
 
-def test_a_result_in_a_batch(node, strict, configure):
-    strict.post("claims/a", 1)
+def test_a_result_in_a_batch(node, board, configure):
+    board.post("claims/a", 1)
     configure("max_board_bytes=1024")
     with pytest.raises(raftboard.Error, match="limit_board_bytes") as refused:
-        strict.work_batch("claims/*", lambda _: ["x" * 5000], size=2, until_empty=True)
+        board.work_batch("claims/*", lambda _: ["x" * 5000], size=2, until_empty=True)
     assert run_commands(node, refused.value) == ["stats", "board"]
 
 
-def test_a_board_without_room_for_files(node, strict, configure, tmp_path):
+def test_a_board_without_room_for_files(node, board, configure, tmp_path):
     configure("max_board_attachment_bytes=1024")
     for name in "ab":
         (tmp_path / name).write_text(name * 1000)
-    strict.post("claims/b", 1, attach=[tmp_path / "b"])
+    board.post("claims/b", 1, attach=[tmp_path / "b"])
     with pytest.raises(raftboard.Error, match="limit_attachments") as refused:
-        strict.post("claims/a", 1, attach=[tmp_path / "a"])
+        board.post("claims/a", 1, attach=[tmp_path / "a"])
     assert run_commands(node, refused.value) == ["purge", "board"]
-    strict.post("claims/a", 1, attach=[tmp_path / "a"])
+    board.post("claims/a", 1, attach=[tmp_path / "a"])
 
 
 def test_a_cluster_that_another_board_has_filled(binary, tmp_path):

@@ -48,8 +48,8 @@ def quoted(message):
     return re.findall(r"`([^`]*board\.[^`]*)`", message)
 
 
-def test_one_message_clears_all_that_is_wrong_with_a_name(prompt, strict):
-    strict.add_namespace("flat/*", "shared")
+def test_one_message_clears_all_that_is_wrong_with_a_name(prompt, board):
+    board.add_namespace("flat/*", "shared")
     for guess, pattern in {
         "board.set('greeting', 7)": "greeting",
         "board.mutate('count', lambda n: n + 7, default=0)": "count",
@@ -71,35 +71,35 @@ def test_one_message_clears_all_that_is_wrong_with_a_name(prompt, strict):
             prompt.run(guess.replace(spelling[2], spelling[1]))
         elif "repeat the call" in message:
             prompt.run(guess)
-        assert [entry.value for entry in strict.entries(pattern)] == [7], message
+        assert [entry.value for entry in board.entries(pattern)] == [7], message
 
 
-def test_a_queue_goes_by_its_name(prompt, strict):
+def test_a_queue_goes_by_its_name(prompt, board):
     work = "board.work('emails', function, until_empty=True)"
     prompt.paste(*quoted(prompt.message(work)))
-    strict.add_namespace("deploy", "leased")
+    board.add_namespace("deploy", "leased")
     for key in "emails/1", "emails/a/2", "deploy":
-        strict.post(key, 7)
+        board.post(key, 7)
     prompt.run(work)
-    assert strict.counts("emails")["done"] == len(list(strict.results("emails/"))) == 2
-    assert strict.work("deploy", str, until_empty=True).done == 1
+    assert board.counts("emails")["done"] == len(list(board.results("emails/"))) == 2
+    assert board.work("deploy", str, until_empty=True).done == 1
     assert "'emails/**' instead of 'emails'" in prompt.message("[key for key in board.keys('emails')]")
 
 
 @pytest.mark.parametrize("pattern", ["claims", "claims/*"])
-def test_a_claim_of_a_queue_outside_a_block_needs_one_message(prompt, strict, pattern):
-    strict.add_namespace("claims", "shared")
-    strict.post("claims/a", 1)
+def test_a_claim_of_a_queue_outside_a_block_needs_one_message(prompt, board, pattern):
+    board.add_namespace("claims", "shared")
+    board.post("claims/a", 1)
     prompt.names["pattern"] = pattern
     with pytest.raises(AttributeError) as raised:
         prompt.paste("board.claim(pattern).input")
     prompt.paste(*quoted(str(raised.value)))
-    assert strict.result("claims/a", timeout=0) == 7
+    assert board.result("claims/a", timeout=0) == 7
 
 
 @pytest.mark.parametrize("choice", [0, -1])
-def test_each_way_out_of_a_refused_write_works(prompt, strict, choice):
-    strict.append("facts/a", 1)
+def test_each_way_out_of_a_refused_write_works(prompt, board, choice):
+    board.append("facts/a", 1)
     for guess, values in {
         "board.mutate('draft', lambda n: n + 1)": [[1], 1],
         "board.set('draft', 7)": [7, 1],
@@ -107,22 +107,22 @@ def test_each_way_out_of_a_refused_write_works(prompt, strict, choice):
         "board.delete('facts/*')": [],
     }.items():
         prompt.paste(quoted(prompt.message(guess))[choice])
-        assert [entry.value for entry in strict.entries("**")] == values
+        assert [entry.value for entry in board.entries("**")] == values
 
 
-def test_the_code_for_each_foreign_word_runs(prompt, strict):
-    strict.add_namespace("keys/*", "shared")
+def test_the_code_for_each_foreign_word_runs(prompt, board):
+    board.add_namespace("keys/*", "shared")
     tables = ATTRIBUTES["Client"], *KEYWORDS.values()
     for number, code in enumerate(sorted({code for table in tables for code in quoted(" ".join(table.values()))})):
         queue = f"claims/{number}"
         key = "facts/a" if "append" in code else f"{queue}/a" if re.search(r"post\(|cancel|retry|why", code) else None
         prompt.names |= {"key": key or f"keys/{number}", "queue": f"{queue}/", "pattern": f"{queue}/*", "version": 1}
-        strict.post(f"{queue}/a", 7)
+        board.post(f"{queue}/a", 7)
         if "retry" in code:
-            with strict.claim(key) as lease:
+            with board.claim(key) as lease:
                 lease.fail("bad", park=True)
         if "version" in code:
-            strict.set(prompt.names["key"], 1)
+            board.set(prompt.names["key"], 1)
         if not re.search(r"post_and_wait|board\.result\(", code):  # These need a worker, and have their own tests.
             prompt.run(
                 code.replace("claim(queue", "claim(pattern").replace(
@@ -157,44 +157,44 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "board.post_all([('a', 1)])": "raftboard.Item(key, value)",
         "board.work('a', function, retries=3)": "max_attempts=",
         "board.work('a')": "work(pattern, function, *, concurrency=1,",
-        "board.lock('a', wait=None)": "wait=float('inf')",
+        "board.ask('ann', 'Now?', wait=None)": "wait=30",
         "raftboard.connect(host='localhost')": "url=",
         "raftboard.Client()": "raftboard.connect()",
     }.items():
         assert ours in prompt.message(guess)
 
 
-def test_an_agent_without_a_name_acts_under_its_own(options, strict):
+def test_an_agent_without_a_name_acts_under_its_own(options, board):
     with raftboard.connect(**options | {"name": None, "agent": "carol"}) as carol:
         carol.append("facts/a", "a pool")
-    assert [hit.author for hit in strict.search("pool", pattern="facts/")] == ["carol"]
+    assert [hit.author for hit in board.search("pool", pattern="facts/")] == ["carol"]
 
 
-def test_a_final_slash_reads_the_keys_below_it_but_deletes_none(strict):
-    strict.append("facts/a", 1)
+def test_a_final_slash_reads_the_keys_below_it_but_deletes_none(board):
+    board.append("facts/a", 1)
     with pytest.raises(ValueError, match=re.escape("delete_all('facts/**')")):
-        strict.delete_all("facts/")
-    assert list(strict.keys("facts/")) == ["facts/a"]
+        board.delete_all("facts/")
+    assert list(board.keys("facts/")) == ["facts/a"]
 
 
-def test_a_guessed_keyword_of_a_lease_names_ours(strict):
-    with strict.claim("claims/a") as lease, pytest.raises(TypeError, match="park=True"):
+def test_a_guessed_keyword_of_a_lease_names_ours(board):
+    with board.claim("claims/a") as lease, pytest.raises(TypeError, match="park=True"):
         lease.fail("declined", retry=False)
 
 
-def test_a_guessed_attribute_names_ours_and_stays_missing(strict):
-    posted = strict.post("claims/a", "cat")
-    with strict.claim("claims/a") as lease:
+def test_a_guessed_attribute_names_ours_and_stays_missing(board):
+    posted = board.post("claims/a", "cat")
+    with board.claim("claims/a") as lease:
         lease.complete(1)
-    hit = strict.search("cat")[0]
+    hit = board.search("cat")[0]
     for thing, guess, ours in (
-        (strict, "put", "board.set"),
+        (board, "put", "board.set"),
         (lease, "payload", "lease.input"),
         (posted, "get", "board.result"),
-        (next(strict.results("claims")), "value", "`.result`"),
+        (next(board.results("claims")), "value", "`.result`"),
         (hit, "text", "`.snippet`"),
         (hit, "rank", "score"),
-        (next(strict.watch("claims/*", after_rev=0)), "type", "`.kind`"),
+        (next(board.watch("claims/*", after_rev=0)), "type", "`.kind`"),
     ):
         assert not hasattr(thing, guess) and guess not in dir(thing)
         with pytest.raises(AttributeError, match=re.escape(ours)):
@@ -202,19 +202,19 @@ def test_a_guessed_attribute_names_ours_and_stays_missing(strict):
     with pytest.raises(TypeError, match=re.escape("lease.input['to']")):
         lease["to"]
     assert pickle.loads(pickle.dumps(hit)) == copy.deepcopy(hit) == hit
-    assert not set(" ".join(ATTRIBUTES["Client"]).split()) & set(dir(strict))
+    assert not set(" ".join(ATTRIBUTES["Client"]).split()) & set(dir(board))
 
 
-def test_the_checked_methods_can_be_inspected_and_patched(strict, options):
+def test_the_checked_methods_can_be_inspected_and_patched(board, options):
     assert inspect.iscoroutinefunction(raftboard.connect_async(**options).get)
-    assert next(iter(inspect.signature(strict.get).parameters)) == "key"
+    assert next(iter(inspect.signature(board.get).parameters)) == "key"
     with mock.patch.object(raftboard.Board, "get", return_value=1):
-        assert strict.get("draft") == 1
+        assert board.get("draft") == 1
 
 
-def test_a_misspelt_queue_is_not_empty_in_silence(strict, caplog, start_script):
-    strict.work("claims/emials/*", str, until_empty=True)
-    assert not list(strict.results("claims/emials/*"))
+def test_a_misspelt_queue_is_not_empty_in_silence(board, caplog, start_script):
+    board.work("claims/emials/*", str, until_empty=True)
+    assert not list(board.results("claims/emials/*"))
     assert caplog.text.count("no item matches claims/emials/*") == 2
     worker = start_script("raftboard.connect(**options).work('claims/emails', str)")
     assert "write claims/emails/**" in worker.stderr.readline()
@@ -227,43 +227,31 @@ def test_a_watch_of_a_name_has_the_keys_below_it(any_key_url):
         assert [event.key for event in watch] == keys
 
 
-def test_a_board_that_is_not_strict_says_that_a_watched_name_is_one_key(any_key_url, caplog):
-    with raftboard.Board(any_key_url, timeout=60) as board:
-        board.watch("parcels")
-        board.post_to("parcels", 1)
-        board.watch("parcels")
-        assert caplog.text.count("NAME/**") == 2
-        with pytest.raises(raftboard.Error):
-            board.watch("parcels/")
-
-
-def test_delete_all_says_that_it_leaves_nested_keys(strict, caplog):
-    strict.post("claims/a/b", 1)
-    assert strict.delete_all("claims/*") == strict.delete_all("claims/a") == 0
+def test_delete_all_says_that_it_leaves_nested_keys(board, caplog):
+    board.post("claims/a/b", 1)
+    assert board.delete_all("claims/*") == board.delete_all("claims/a") == 0
     assert caplog.text.count("such as claims/a/b") == 2
 
 
-def test_the_counts_of_a_misspelt_queue_warn_once(strict, board, caplog):
-    board.counts("claims/emials/*")
-    assert not caplog.text
-    assert strict.counts("claims/emials/") == strict.counts("claims/emials/")
+def test_the_counts_of_a_misspelt_queue_warn_once(board, caplog):
+    assert board.counts("claims/emials/") == board.counts("claims/emials/")
     assert caplog.text.count("no item matches claims/emials/**") == 1
 
 
-def test_progress_takes_a_number_or_a_dict(strict, caplog):
+def test_progress_takes_a_number_or_a_dict(board, caplog):
     for key, state in ("claims/a", 50), ("claims/b", {"page": 1}):
-        strict.post(key, state)
-        assert strict.work(key, lambda lease: lease.progress(lease.input), until_empty=True).done == 1
-        assert strict.logs(key).attempts[0].progress == str(state)
+        board.post(key, state)
+        assert board.work(key, lambda lease: lease.progress(lease.input), until_empty=True).done == 1
+        assert board.logs(key).attempts[0].progress == str(state)
     assert caplog.text.count("only as text") == 1
 
 
-def test_an_answer_taken_for_a_dict_or_a_list_says_what_to_write(strict):
-    strict.set("draft", {"a": 1})
+def test_an_answer_taken_for_a_dict_or_a_list_says_what_to_write(board):
+    board.set("draft", {"a": 1})
     with pytest.raises(TypeError, match=re.escape("`.value['a']`")):
-        strict.get("draft")["a"]
+        board.get("draft")["a"]
     with pytest.raises(TypeError, match=re.escape("pass it to list()")):
-        len(strict.keys())
+        len(board.keys())
 
 
 def test_an_address_gets_its_url(node):
@@ -272,18 +260,19 @@ def test_an_address_gets_its_url(node):
             raftboard.connect(address)
 
 
-def test_a_star_says_that_it_leaves_out_nested_keys(strict, board, caplog):
-    strict.set("draft", 1)
-    assert list(strict.keys("*")) == ["draft"]
-    strict.append("facts/a", 1)
+def test_a_star_says_that_it_leaves_out_nested_keys(board, caplog):
+    board.set("draft", 1)
     assert list(board.keys("*")) == ["draft"] and not caplog.text
-    assert list(strict.keys("*")) == ["draft"] and "** matches all keys" in caplog.text
+    board.append("facts/a", 1)
+    assert list(board.keys("*")) == ["draft"] and "** matches all keys" in caplog.text
 
 
-@pytest.mark.parametrize("make", [raftboard.AsyncBoard, raftboard.connect_async])
-def test_a_lock_can_wait_without_end(make, options, bob, relay):
+def test_a_lock_can_wait_without_end(options, bob, relay):
     async def take():
-        async with make(**options | {"url": relay.url}) as board, board.lock("leader", wait=math.inf) as lock:
+        async with (
+            raftboard.connect_async(**options | {"url": relay.url}) as board,
+            board.lock("leader", wait=math.inf) as lock,
+        ):
             return lock.paths
 
     async def hand_over():

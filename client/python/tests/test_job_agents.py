@@ -4,7 +4,7 @@ import asyncio
 import contextvars
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack, suppress
 
 import pytest
 
@@ -133,7 +133,7 @@ def test_a_thread_can_act_for_its_job(board, way):
 
 
 def test_two_serial_workers_of_one_client_are_separate(board, options):
-    client, both = raftboard.AsyncBoard(**options), asyncio.Barrier(2)
+    client, both = raftboard.connect_async(**options), asyncio.Barrier(2)
     board.post_all([raftboard.Item("claims/a", 0), raftboard.Item("claims/b", 1)])
 
     async def job(lease):
@@ -152,14 +152,6 @@ def test_two_serial_workers_of_one_client_are_separate(board, options):
 def test_an_explicit_agent_stays_shared(connect):
     board = connect(agent="team")
     assert in_turns(board, lambda _: locks(board)) == [True, True]
-
-
-def test_a_serial_worker_keeps_its_views_and_locks(board):
-    board.post_all([raftboard.Item("claims/a", 0), raftboard.Item("claims/b", 1)])
-    assert create(board, "before") and locks(board)
-    board.work("claims/*", lambda lease: create(board, lease.key) and locks(board), **ONCE)
-    assert results(board) == [True, True] and board.read_file(PLAN).text == "claims/b"
-    assert [lock.path for lock in board.locks()] == ["src"]
 
 
 def test_a_serial_job_is_bound_to_its_item_by_its_lease(board, bob):
@@ -189,7 +181,7 @@ def test_a_detached_lease_outlives_its_job(board):
 
 
 @pytest.mark.parametrize("concurrency", [1, 2])
-def test_what_a_cancelled_job_leaves_behind_can_use_tools_only_if_it_was_the_client(board, concurrency):
+def test_what_a_cancelled_job_leaves_behind_cannot_use_tools(board, concurrency):
     contexts = []
 
     def job(lease):
@@ -199,8 +191,8 @@ def test_what_a_cancelled_job_leaves_behind_can_use_tools_only_if_it_was_the_cli
 
     board.post("claims/a", 0)
     board.work("claims/*", job, concurrency=concurrency, **ONCE)
-    with pytest.raises(raftboard.LeaseLost) if concurrency > 1 else nullcontext():
-        assert contexts[0].run(locks, board)
+    with pytest.raises(raftboard.LeaseLost):
+        contexts[0].run(locks, board)
 
 
 @each_kind
@@ -211,7 +203,10 @@ def test_the_methods_keep_jobs_apart_too(board, bob, kind):
             board.read_file(PLAN)
         else:
             create(board, "unseen")
-        return [bool(blocks.enter_context(board.lock(["src"]))), len(list(board.inbox()))]
+        granted = False
+        with suppress(raftboard.NotGranted):
+            granted = bool(blocks.enter_context(board.lock(["src"], wait=0)))
+        return [granted, len(list(board.inbox()))]
 
     create(bob, "first")
     with ExitStack() as blocks:

@@ -18,8 +18,8 @@ HOUR = 3600
 
 
 @pytest.fixture(autouse=True)
-def parent(strict):
-    strict.post(PARENT, 1)
+def parent(board):
+    board.post(PARENT, 1)
 
 
 def state_of(board):
@@ -58,8 +58,8 @@ async def once_shut(lease):
         await asyncio.sleep(0)
 
 
-@pytest.mark.parametrize(("client", "more"), [("strict", {}), ("strict", {"interrupt": True}), ("board", {})])
-def test_one_slot_serves_a_parent_and_its_children(request, client, more, configure, caplog):
+@pytest.mark.parametrize("more", [{}, {"interrupt": True}])
+def test_one_slot_serves_a_parent_and_its_children(board, more, configure, caplog):
     def job(lease):
         lease.step("plan", lambda: (lease.add(usd=1), attempts.append("plan"))[0])
         attempts.append(lease.attempt)
@@ -70,7 +70,7 @@ def test_one_slot_serves_a_parent_and_its_children(request, client, more, config
         lease.sleep("nap", 0.001)
         return [results[first], *results.values()]
 
-    board, attempts = request.getfixturevalue(client), []
+    attempts = []
     configure("claims/**:keep_done=1")
     summary = board.work("claims/**", with_children(job), until_empty=True, max_attempts=1, **more)
     assert summary == WorkSummary(done=6, waiting=2) and "waiting=2" in repr(summary)
@@ -79,9 +79,9 @@ def test_one_slot_serves_a_parent_and_its_children(request, client, more, config
     assert (state_of(board).result, state_of(board).sums) == ([2, 2, 4, 6, 8, 8], {"usd": 1})
 
 
-def test_a_bad_child_parks_its_parent_at_once_unless_a_part_is_enough(strict):
+def test_a_bad_child_parks_its_parent_at_once_unless_a_part_is_enough(board):
     def job(lease):
-        strict.post_all([Item("claims/p/a", 1), Item("claims/p/b", "bad")], child=True)
+        board.post_all([Item("claims/p/a", 1), Item("claims/p/b", "bad")], child=True)
         seen.append(lease.wait_for("some", ["claims/p/*", "claims/none"], partial=True))
         try:
             lease.wait_for("all", "claims/p/")
@@ -91,86 +91,86 @@ def test_a_bad_child_parks_its_parent_at_once_unless_a_part_is_enough(strict):
 
     seen = []
     with pytest.raises(raftboard.Stuck):
-        strict.work("claims/**", with_children(job), until_empty=True)
+        board.work("claims/**", with_children(job), until_empty=True)
     assert seen[0] == seen[-1] == {"claims/p/a": 2}
     assert [row.status for row in seen[0].failed.values()] == ["parked", "missing"]
     assert "unreadable page" in seen[-1].failed["claims/p/b"].reason
     with pytest.raises(KeyError, match="parked"):
         seen[0]["claims/p/b"]
-    item = state_of(strict)
+    item = state_of(board)
     assert (item.status, item.attempts) == ("parked", 1) and "claims/p/b" in item.reason
 
 
-def test_a_job_may_catch_its_timeout_and_wait_for_nothing(strict):
+def test_a_job_may_catch_its_timeout_and_wait_for_nothing(board):
     def job(lease):
         lease.sleep("past", -5)
         assert lease.wait_for("nothing", []) == {}
         try:
-            lease.wait_for("slow", strict.post("claims/slow", 1, child=True), timeout=0.001)
+            lease.wait_for("slow", board.post("claims/slow", 1, child=True), timeout=0.001)
         except WaitFailed as failure:
             return failure.results.failed["claims/slow"].status
 
-    strict.work(PARENT, job, until_empty=True, max_attempts=1)
-    assert strict.result(PARENT) == "timed_out"
+    board.work(PARENT, job, until_empty=True, max_attempts=1)
+    assert board.result(PARENT) == "timed_out"
 
 
-def test_results_come_whole_from_several_pages(strict):
+def test_results_come_whole_from_several_pages(board):
     def job(lease):
-        return [len(text) for text in lease.wait_for("big", strict.post_all(items, child=True)).values()]
+        return [len(text) for text in lease.wait_for("big", board.post_all(items, child=True)).values()]
 
     items = [Item(f"claims/big/{n}", "x" * (25_000 + n)) for n in range(30)]
-    strict.work("claims/**", with_children(job), until_empty=True)
-    assert strict.result(PARENT) == [2 * len(item.value) for item in items]
+    board.work("claims/**", with_children(job), until_empty=True)
+    assert board.result(PARENT) == [2 * len(item.value) for item in items]
 
 
-def test_only_the_person_who_was_asked_answers(strict, connect, bob):
+def test_only_the_person_who_was_asked_answers(board, connect, bob):
     def ask(lease):
-        return lease.wait_for("ok", strict.post("claims/q", "Publish?", assignee="ann", child=True), HOUR)
+        return lease.wait_for("ok", board.post("claims/q", "Publish?", assignee="ann", child=True), HOUR)
 
-    with suspending(strict) as lease:
+    with suspending(board) as lease:
         lease.logger.info("asking")
         lease.add(usd=2)
         ask(lease)
-    logged = strict.logs(PARENT)
+    logged = board.logs(PARENT)
     assert logged.sums == {"usd": 2} and "asking" in str(logged.json) and "Traceback" not in str(logged.json)
-    (wait,), (question,) = strict.waits(PARENT), strict.asked()
+    (wait,), (question,) = board.waits(PARENT), board.asked()
     assert (wait.name, wait.state, wait.pending) == ("ok", "waiting", 1) and 0 < wait.ends_in <= HOUR
     assert (question.input, question.assignee, question.parent) == ("Publish?", "ann", PARENT)
-    assert [row.key for row in (*strict.awaited(PARENT, "ok"), *strict.children(PARENT))] == ["claims/q"] * 2
+    assert [row.key for row in (*board.awaited(PARENT, "ok"), *board.children(PARENT))] == ["claims/q"] * 2
     with pytest.raises(raftboard.Error):
         bob.answer("claims/q", True)
     connect(name="ann").answer(question, False)
-    with strict.claim(PARENT, wait=60) as lease:
+    with board.claim(PARENT, wait=60) as lease:
         results = ask(lease)
     assert (results, results.rows["claims/q"].by) == ({"claims/q": False}, "ann")
 
 
-def test_an_invalidated_result_gets_a_warning(strict, caplog):
-    strict.post("claims/a", 1)
-    strict.work("claims/a", lambda lease: 2, until_empty=True)
-    strict.invalidate("claims/a@2", "wrong")
-    strict.work(PARENT, lambda lease: lease.wait_for("a", "claims/a"), until_empty=True)
+def test_an_invalidated_result_gets_a_warning(board, caplog):
+    board.post("claims/a", 1)
+    board.work("claims/a", lambda lease: 2, until_empty=True)
+    board.invalidate("claims/a@2", "wrong")
+    board.work(PARENT, lambda lease: lease.wait_for("a", "claims/a"), until_empty=True)
     assert "the input claims/a@2 was invalidated by alice" in caplog.text
 
 
-def test_cancelling_names_the_children_or_takes_them_along(strict, caplog):
-    with suspending(strict) as lease:
-        lease.wait_for("a", strict.post("claims/a", 1, child=True))
-    assert strict.cancel(PARENT).children_left_keys == ["claims/a"]
+def test_cancelling_names_the_children_or_takes_them_along(board, caplog):
+    with suspending(board) as lease:
+        lease.wait_for("a", board.post("claims/a", 1, child=True))
+    assert board.cancel(PARENT).children_left_keys == ["claims/a"]
     assert "claims/a" in caplog.text and "children=True" in caplog.text
-    assert strict.cancel(PARENT, children=True).children == 1
-    assert strict.counts("claims/*")["cancelled"] == 2
+    assert board.cancel(PARENT, children=True).children == 1
+    assert board.counts("claims/*")["cancelled"] == 2
 
 
-def test_a_job_that_catches_its_suspension_achieves_nothing(strict, caplog):
+def test_a_job_that_catches_its_suspension_achieves_nothing(board, caplog):
     def job(lease):
         stop.set()
         for call in (
             lambda: lease.sleep("nap", HOUR),
             lambda: lease.step("late", passed.append, "step"),
-            lambda: strict.post("claims/late", 1),
-            lambda: strict.post_to("claims/late", 1),
-            lambda: strict.post_all([Item("claims/late", 1)]),
+            lambda: board.post("claims/late", 1),
+            lambda: board.post_to("claims/late", 1),
+            lambda: board.post_all([Item("claims/late", 1)]),
             lambda: lease.wait_for("other", []),
             lambda: lease.fail("no"),
             lease.complete,
@@ -182,37 +182,37 @@ def test_a_job_that_catches_its_suspension_achieves_nothing(strict, caplog):
         return "unfinished"
 
     stop, passed = threading.Event(), []
-    assert strict.work(PARENT, job, stop=stop) == WorkSummary(waiting=1)
+    assert board.work(PARENT, job, stop=stop) == WorkSummary(waiting=1)
     assert passed == [True] and not caplog.text
-    assert list(strict.keys("claims/**")) == [PARENT] and state_of(strict).status == "delayed"
+    assert list(board.keys("claims/**")) == [PARENT] and state_of(board).status == "delayed"
 
 
-def test_a_suspension_frees_locks_and_other_claims(strict, caplog):
-    strict.post("claims/other", 1)
-    with suspending(strict) as lease, lease.lock("a"), strict.lock("b"), strict.claim("claims/other"):
+def test_a_suspension_frees_locks_and_other_claims(board, caplog):
+    board.post("claims/other", 1)
+    with suspending(board) as lease, lease.lock("a"), board.lock("b"), board.claim("claims/other"):
         lease.sleep("nap", HOUR)
-    assert not list(strict.locks()) and not caplog.text
-    with strict.claim("claims/other") as other:
+    assert not list(board.locks()) and not caplog.text
+    with board.claim("claims/other") as other:
         assert other.attempt == 1
 
 
-def test_a_lost_answer_still_suspends(relay, strict):
+def test_a_lost_answer_still_suspends(relay, board):
     with suspending(relay.board) as lease:
         relay.lose_first_answers()
         lease.sleep("nap", HOUR)
-    assert (state_of(strict).status, state_of(strict).attempts) == ("delayed", 0)
+    assert (state_of(board).status, state_of(board).attempts) == ("delayed", 0)
 
 
-def test_threads_post_again_and_wait_side_by_side(strict, caplog):
+def test_threads_post_again_and_wait_side_by_side(board, caplog):
     def job(lease):
-        strict.post("claims/plain", 1)
+        board.post("claims/plain", 1)
         with ThreadPoolExecutor() as pool:
-            pool.submit(strict.post, "claims/pooled", 1).result()
-            keys = list(pool.map(lambda n: strict.post_to("claims/part", n, child=True), range(3)))
+            pool.submit(board.post, "claims/pooled", 1).result()
+            keys = list(pool.map(lambda n: board.post_to("claims/part", n, child=True), range(3)))
             return list(pool.map(lambda key: lease.wait_for(key, key)[key], keys))
 
-    assert strict.work("claims/**", with_children(job), until_empty=True, max_attempts=1).done == 6
-    assert strict.result(PARENT) == [0, 2, 4] and not caplog.text
+    assert board.work("claims/**", with_children(job), until_empty=True, max_attempts=1).done == 6
+    assert board.result(PARENT) == [0, 2, 4] and not caplog.text
 
 
 async def in_group(*calls):
@@ -226,7 +226,7 @@ async def in_tasks(*calls):
 
 
 @pytest.mark.parametrize("together", [asyncio.gather, in_group, in_tasks])
-def test_running_steps_are_stored_and_new_ones_held_back(options, strict, together, caplog):
+def test_running_steps_are_stored_and_new_ones_held_back(options, board, together, caplog):
     async def job(board, lease):
         async def running():
             await late_has_asked.wait()
@@ -246,10 +246,10 @@ def test_running_steps_are_stored_and_new_ones_held_back(options, strict, togeth
     ran, late_has_asked = [], asyncio.Event()
     assert work_async(options, job).failed == 0
     assert ran[:4] == ["top", "running", "top", "late"] and set(ran[4:]) <= {"top"}
-    assert strict.result(PARENT)[:2] == [{"claims/a": 2}, {"claims/b": 2}] and not caplog.text
+    assert board.result(PARENT)[:2] == [{"claims/a": 2}, {"claims/b": 2}] and not caplog.text
 
 
-def test_a_running_step_gets_the_step_that_it_needs(options, strict, monkeypatch):
+def test_a_running_step_gets_the_step_that_it_needs(options, board, monkeypatch):
     async def job(board, lease):
         async def needed():
             if not lease.previous:
@@ -263,7 +263,7 @@ def test_a_running_step_gets_the_step_that_it_needs(options, strict, monkeypatch
     assert work_async(options, job, time_limit=30) == WorkSummary(done=1, waiting=1)
 
 
-def test_a_step_that_fails_beside_a_wait_fails_the_attempt(options, strict, monkeypatch):
+def test_a_step_that_fails_beside_a_wait_fails_the_attempt(options, board, monkeypatch):
     async def job(board, lease):
         async def failing():
             await once_shut(lease)
@@ -274,7 +274,7 @@ def test_a_step_that_fails_beside_a_wait_fails_the_attempt(options, strict, monk
     monkeypatch.setattr(_wait_running, "FAILING_TIME", 30)
     with pytest.raises(raftboard.Stuck):
         work_async(options, job, max_attempts=1)
-    assert "no model" in state_of(strict).reason
+    assert "no model" in state_of(board).reason
 
 
 def test_a_suspended_job_that_lingers_is_stopped(options, monkeypatch):
@@ -311,29 +311,29 @@ def test_a_wait_that_cannot_work_parks_the_item(board, advice):
     assert_parked_at_once(board, advice)
 
 
-def test_a_batch_cannot_wait(strict):
+def test_a_batch_cannot_wait(board):
     with pytest.raises(raftboard.Stuck):
-        strict.work_batch(PARENT, lambda leases: [leases[0].sleep("nap", HOUR)], size=2, until_empty=True)
-    assert_parked_at_once(strict, "one by one")
+        board.work_batch(PARENT, lambda leases: [leases[0].sleep("nap", HOUR)], size=2, until_empty=True)
+    assert_parked_at_once(board, "one by one")
 
 
-def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, strict):
+def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, board):
     async def job(board, lease):
         await asyncio.gather(lease.sleep("nap", HOUR), lease.wait_for("a", []), return_exceptions=True)
 
     with pytest.raises(raftboard.Stuck):
         work_async(options, job)
-    assert_parked_at_once(strict, "timeout=")
+    assert_parked_at_once(board, "timeout=")
 
 
-def test_a_refused_child_parks_its_parent_at_once(strict):
+def test_a_refused_child_parks_its_parent_at_once(board):
     def job(lease):
-        strict.post_to("claims/part", 1, child=True)
-        strict.post_to("claims/sum", None, after=["claims/part/*"], child=True)
+        board.post_to("claims/part", 1, child=True)
+        board.post_to("claims/sum", None, after=["claims/part/*"], child=True)
 
     with pytest.raises(raftboard.Stuck):
-        strict.work(PARENT, job, until_empty=True, max_attempts=2)
-    assert_parked_at_once(strict, "wait for that pattern in the job")
+        board.work(PARENT, job, until_empty=True, max_attempts=2)
+    assert_parked_at_once(board, "wait for that pattern in the job")
 
 
 def test_a_lenient_board_raises_when_its_child_is_refused(board):
@@ -341,18 +341,18 @@ def test_a_lenient_board_raises_when_its_child_is_refused(board):
         board.post(PARENT, "Ship it?", ask="ann")
 
 
-def test_a_child_needs_a_job(strict):
+def test_a_child_needs_a_job(board):
     with pytest.raises(ValueError, match="needs a running job"):
-        strict.post("claims/a", 1, child=True)
+        board.post("claims/a", 1, child=True)
 
 
-def test_an_older_item_is_a_child_only_on_request(strict):
-    strict.post("claims/younger", 1)
-    with strict.claim("claims/younger"):
+def test_an_older_item_is_a_child_only_on_request(board):
+    board.post("claims/younger", 1)
+    with board.claim("claims/younger"):
         with pytest.raises(raftboard.Conflict, match="their own keys"):
-            strict.post_all([Item(PARENT, 1)], child=True)
-        strict.post(PARENT, 1, child=True, accept_identical=True)
-    assert [row.key for row in strict.children("claims/younger")] == [PARENT]
+            board.post_all([Item(PARENT, 1)], child=True)
+        board.post(PARENT, 1, child=True, accept_identical=True)
+    assert [row.key for row in board.children("claims/younger")] == [PARENT]
 
 
 PROGRAMS = {
@@ -371,23 +371,23 @@ asyncio.run(main())""",
 
 
 @pytest.mark.parametrize("kind", PROGRAMS)
-def test_a_program_of_work_ends_quietly_and_runs_again(strict, node, options, python_environment, kind):
+def test_a_program_of_work_ends_quietly_and_runs_again(board, node, options, python_environment, kind):
     flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=1"
     job = sys.executable, "-c", "import asyncio, raftboard" + PROGRAMS[kind]
     command = node.binary, "work", "claims/**", *flags, "--", *job
     worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, text=True, timeout=120)
     assert worker.returncode == 0 and "Traceback" not in worker.stderr, worker.stderr
-    assert strict.result(PARENT) == "got 1"
+    assert board.result(PARENT) == "got 1"
 
 
 @pytest.mark.parametrize("no", [False, "false start"])
-def test_a_no_cannot_be_taken_for_a_yes(strict, options, no):
-    strict.post("claims/ask", "May I?", assignee="ann")
+def test_a_no_cannot_be_taken_for_a_yes(board, options, no):
+    board.post("claims/ask", "May I?", assignee="ann")
     with raftboard.connect(**options | {"name": "ann"}) as ann:
         ann.answer("claims/ask", no)
-    strict.post("claims/check", 1)
-    strict.work("claims/check", lambda _: False, until_empty=True)
-    with strict.claim(PARENT) as lease:
+    board.post("claims/check", 1)
+    board.work("claims/check", lambda _: False, until_empty=True)
+    with board.claim(PARENT) as lease:
         assert lease.wait_for("list", ["claims/check"])
         for results in lease.wait_for("person", ["claims/ask"]), lease.wait_for("bare", "claims/check"):
             with pytest.raises(raftboard.Permanent, match=r"\[key\]"):
@@ -398,7 +398,7 @@ def test_a_no_cannot_be_taken_for_a_yes(strict, options, no):
 
 
 @pytest.mark.parametrize("drop", [lambda wait: wait.close(), asyncio.create_task])
-def test_a_wait_without_await_parks_its_item(strict, options, drop):
+def test_a_wait_without_await_parks_its_item(board, options, drop):
     async def job(_, lease):
         drop(lease.sleep("rest", HOUR))
         return "early"
@@ -406,29 +406,29 @@ def test_a_wait_without_await_parks_its_item(strict, options, drop):
     with suppress(raftboard.Error):
         work_async(options, job)
     with pytest.raises(raftboard.Error, match=r"parked.*'rest' was not over.*await"):
-        strict.result(PARENT, timeout=0)
+        board.result(PARENT, timeout=0)
 
 
-def test_a_refusal_of_the_board_names_the_wait(strict):
-    with pytest.raises(raftboard.Error, match="the wait 'circle' is refused"), strict.claim(PARENT) as lease:
+def test_a_refusal_of_the_board_names_the_wait(board):
+    with pytest.raises(raftboard.Error, match="the wait 'circle' is refused"), board.claim(PARENT) as lease:
         lease.wait_for("circle", PARENT)
 
 
-def test_a_question_without_an_answer_is_false(strict):
-    strict.post("claims/ask", "May I?", assignee="ann")
-    with strict.claim(PARENT) as lease:
+def test_a_question_without_an_answer_is_false(board):
+    board.post("claims/ask", "May I?", assignee="ann")
+    with board.claim(PARENT) as lease:
         assert not lease.wait_for("person", "claims/ask", timeout=0, partial=True)
         lease.complete(1)
 
 
-def test_a_job_may_catch_the_first_failure_of_waits_that_overlap(strict, options):
+def test_a_job_may_catch_the_first_failure_of_waits_that_overlap(board, options):
     async def job(_, lease):
         with suppress(raftboard.WaitFailed):
             await asyncio.gather(*(lease.wait_for(f"w{i}", f"claims/none{i}") for i in range(3)))
         return "fallback"
 
     work_async(options, job)
-    assert strict.result(PARENT, timeout=0) == "fallback"
+    assert board.result(PARENT, timeout=0) == "fallback"
 
 
 POSTS = {
@@ -439,84 +439,84 @@ POSTS = {
 
 
 @pytest.mark.parametrize("post", POSTS.values(), ids=POSTS)
-def test_a_pattern_covers_the_children_that_a_run_repeats_or_skips(strict, post):
+def test_a_pattern_covers_the_children_that_a_run_repeats_or_skips(board, post):
     def job(lease):
-        post(strict, 1)
-        lease.step("outer", lambda: lease.step("inner", lambda: bool(post(strict, 2))))
+        post(board, 1)
+        lease.step("outer", lambda: lease.step("inner", lambda: bool(post(board, 2))))
         lease.sleep("nap", 0.05)
-        post(strict, 3)
+        post(board, 3)
         return sorted(lease.wait_for("parts", "claims/part/*").values())
 
-    strict.work("claims/**", with_children(job), until_empty=True)
-    assert strict.result(PARENT) == [2, 4, 6]
+    board.work("claims/**", with_children(job), until_empty=True)
+    assert board.result(PARENT) == [2, 4, 6]
 
 
-def test_a_child_that_varies_between_runs_does_not_count_twice(strict):
-    with strict.claim(PARENT) as lease:
-        strict.post_to("claims/part", "first draft", child=True)
+def test_a_child_that_varies_between_runs_does_not_count_twice(board):
+    with board.claim(PARENT) as lease:
+        board.post_to("claims/part", "first draft", child=True)
         lease.release()
-    with pytest.raises(raftboard.Error, match=r"would mix.*board\.retry"), strict.claim(PARENT) as lease:
-        strict.post_to("claims/part", "second draft", child=True)
+    with pytest.raises(raftboard.Error, match=r"would mix.*board\.retry"), board.claim(PARENT) as lease:
+        board.post_to("claims/part", "second draft", child=True)
         lease.wait_for("parts", "claims/part/*")
-    assert state_of(strict).status == "parked"
+    assert state_of(board).status == "parked"
 
 
-def test_an_answer_says_if_no_job_is_going_to_use_it(strict, connect, caplog):
-    with suspending(strict) as lease:
-        lease.wait_for("ok", [strict.post(f"claims/q{n}", "Publish?", assignee="ann", child=True) for n in (1, 2)])
-    strict.cancel(PARENT)
+def test_an_answer_says_if_no_job_is_going_to_use_it(board, connect, caplog):
+    with suspending(board) as lease:
+        lease.wait_for("ok", [board.post(f"claims/q{n}", "Publish?", assignee="ann", child=True) for n in (1, 2)])
+    board.cancel(PARENT)
     connect(name="ann").answer("claims/q1", True)
     assert f"{PARENT} is cancelled" in caplog.text
-    strict.retry(PARENT, status="cancelled", forget_steps=True)
+    board.retry(PARENT, status="cancelled", forget_steps=True)
     connect(name="ann").answer("claims/q2", True)
     assert "no job waits for claims/q2" in caplog.text
 
 
-def test_an_answer_does_not_approve_a_question_that_has_changed(strict, connect):
+def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):
     def ask():
-        with suspending(strict) as lease:
-            lease.wait_for("ok", strict.post("claims/q", f"Pay {lease.input}?", assignee="ann", child=True))
+        with suspending(board) as lease:
+            lease.wait_for("ok", board.post("claims/q", f"Pay {lease.input}?", assignee="ann", child=True))
 
     ask()
-    (seen,) = strict.asked()
-    strict.edit(PARENT, value=10000)
+    (seen,) = board.asked()
+    board.edit(PARENT, value=10000)
     ask()
     with pytest.raises(raftboard.Error, match="has changed"):
         connect(name="ann").answer(seen, True)
 
 
-def test_the_order_of_members_and_lists_makes_no_other_child(strict):
+def test_the_order_of_members_and_lists_makes_no_other_child(board):
     def job(lease):
         order = orders.pop()
-        needs = [strict.post(f"claims/need/{n}", n, child=True).key for n in order]
-        strict.post("claims/keyed", {str(n): n for n in order}, child=True)
-        return strict.post_to("claims/part", 0, needs=needs, child=True)
+        needs = [board.post(f"claims/need/{n}", n, child=True).key for n in order]
+        board.post("claims/keyed", {str(n): n for n in order}, child=True)
+        return board.post_to("claims/part", 0, needs=needs, child=True)
 
     orders, keys = [(1, 2), (2, 1)], set()
     while orders:
-        with strict.claim(PARENT) as lease:
+        with board.claim(PARENT) as lease:
             keys.add(job(lease))
             lease.release()
     assert len(keys) == 1
 
 
-def test_a_retry_mends_waits_that_overlap(strict, options):
+def test_a_retry_mends_waits_that_overlap(board, options):
     async def job(board, lease):
         return await asyncio.gather(*(lease.wait_for(key, key) for key in keys))
 
-    keys = [strict.post(f"claims/c{n}", n).key for n in range(3)]
-    strict.cancel("claims/c*")
+    keys = [board.post(f"claims/c{n}", n).key for n in range(3)]
+    board.cancel("claims/c*")
     with suppress(raftboard.Error):
         work_async(options, job)
-    assert state_of(strict).status == "parked"
-    strict.retry("claims/c*", status="cancelled")
-    strict.retry(PARENT)
+    assert state_of(board).status == "parked"
+    board.retry("claims/c*", status="cancelled")
+    board.retry(PARENT)
     work_async(options, job)
-    assert state_of(strict).status == "done"
+    assert state_of(board).status == "done"
 
 
 @pytest.mark.parametrize("reworded", [False, True])
-def test_a_retry_mends_parallel_branches_that_store_steps(strict, reworded, caplog):
+def test_a_retry_mends_parallel_branches_that_store_steps(board, reworded, caplog):
     def job(lease):
         def branch(key):
             value = lease.wait_for(key, [key])[key]
@@ -528,20 +528,20 @@ def test_a_retry_mends_parallel_branches_that_store_steps(strict, reworded, capl
             raise raftboard.Permanent("a page is missing")
         return [branch.result() for branch in branches]
 
-    keys = [strict.post(f"claims/c{n}", value).key for n, value in enumerate(["bad", 1, "bad", 2])]
+    keys = [board.post(f"claims/c{n}", value).key for n, value in enumerate(["bad", 1, "bad", 2])]
     for pattern in "claims/c*", PARENT:
         with pytest.raises(raftboard.Stuck):
-            strict.work(pattern, with_children(job), until_empty=True)
-    assert "forget" not in state_of(strict).reason
+            board.work(pattern, with_children(job), until_empty=True)
+    assert "forget" not in state_of(board).reason
     for key in keys[0], keys[2]:
-        strict.edit(key, value=5)
-    strict.retry("claims/*")
-    strict.work("claims/*", with_children(job), until_empty=True)
-    assert state_of(strict).result == [11, 3, 11, 5]
+        board.edit(key, value=5)
+    board.retry("claims/*")
+    board.work("claims/*", with_children(job), until_empty=True)
+    assert state_of(board).result == [11, 3, 11, 5]
     assert 'it stored while a wait lacked results, the last of which is "after claims/c3"' in caplog.text
 
 
-def test_a_result_warns_of_a_step_that_was_made_without_a_child(strict, caplog):
+def test_a_result_warns_of_a_step_that_was_made_without_a_child(board, caplog):
     def job(lease):
         try:
             results, failure = lease.wait_for("parts", [key]), None
@@ -552,25 +552,25 @@ def test_a_result_warns_of_a_step_that_was_made_without_a_child(strict, caplog):
             raise failure
         return report
 
-    key = strict.post("claims/c0", "bad").key
+    key = board.post("claims/c0", "bad").key
     for pattern in "claims/c*", PARENT:
         with pytest.raises(raftboard.Stuck):
-            strict.work(pattern, with_children(job), until_empty=True)
-    strict.edit(key, value=5)
-    strict.retry("claims/*")
-    strict.work("claims/*", with_children(job), until_empty=True)
-    [row] = strict.results(PARENT)
+            board.work(pattern, with_children(job), until_empty=True)
+    board.edit(key, value=5)
+    board.retry("claims/*")
+    board.work("claims/*", with_children(job), until_empty=True)
+    [row] = board.results(PARENT)
     [warning] = row.result_warnings
     assert row.result == [] and "may be incomplete" in warning and '"report"' in warning
     assert warning in caplog.text
 
-    strict.retry(PARENT, status="done")
-    strict.work("claims/*", with_children(job), until_empty=True)
-    [row] = strict.results(PARENT)
+    board.retry(PARENT, status="done")
+    board.work("claims/*", with_children(job), until_empty=True)
+    [row] = board.results(PARENT)
     assert row.result == [10] and not row.result_warnings
 
 
-def test_a_retry_repeats_the_timeout_that_has_ended_a_job(strict):
+def test_a_retry_repeats_the_timeout_that_has_ended_a_job(board):
     def job(lease):
         try:
             return lease.wait_for("late", "claims/late", timeout=0)["claims/late"]
@@ -578,24 +578,24 @@ def test_a_retry_repeats_the_timeout_that_has_ended_a_job(strict):
             lease.step("clean up", lambda: None)
             raise raftboard.Permanent("too late") from error
 
-    strict.post("claims/late", 21)
+    board.post("claims/late", 21)
     with pytest.raises(raftboard.Stuck):
-        strict.work(PARENT, job, until_empty=True)
-    strict.retry(PARENT)
-    strict.work("claims/late", with_children(job), until_empty=True)
-    strict.work(PARENT, job, until_empty=True)
-    assert state_of(strict).result == 42
+        board.work(PARENT, job, until_empty=True)
+    board.retry(PARENT)
+    board.work("claims/late", with_children(job), until_empty=True)
+    board.work(PARENT, job, until_empty=True)
+    assert state_of(board).result == 42
 
 
-def test_permanent_parks_the_item_of_a_program_of_work(strict, node, options, python_environment):
+def test_permanent_parks_the_item_of_a_program_of_work(board, node, options, python_environment):
     flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=2"
     code = "import raftboard\nwith raftboard.connect() as board, board.adopt(): raise raftboard.Permanent('bad page')"
     command = node.binary, "work", PARENT, *flags, "--", sys.executable, "-c", code
     subprocess.run(command, env=python_environment, capture_output=True, check=False)
-    assert_parked_at_once(strict, "bad page")
+    assert_parked_at_once(board, "bad page")
 
 
-def test_a_worker_does_not_answer_a_question_to_its_own_name(strict, connect):
+def test_a_worker_does_not_answer_a_question_to_its_own_name(board, connect):
     def job(lease):
         assert lease.key == PARENT
         keys = [ann.post_to("claims/ok", "Ship it?", ask="ann"), ann.post("claims/sure", "Sure?", ask="ann").key]
@@ -603,7 +603,7 @@ def test_a_worker_does_not_answer_a_question_to_its_own_name(strict, connect):
 
     ann = connect(name="ann")
     ann.work("claims/**", job, until_empty=True)
-    assert len(state_of(strict).result) == 2
-    for key in state_of(strict).result:
+    assert len(state_of(board).result) == 2
+    for key in state_of(board).result:
         with pytest.raises(raftboard.Refused, match="needs no answer any more"):
             ann.answer(key, False)

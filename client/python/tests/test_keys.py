@@ -1,8 +1,10 @@
 import asyncio
 import pickle
+from contextlib import nullcontext
 from itertools import islice
 
 import pytest
+from refusals import refused
 
 import raftboard
 
@@ -54,13 +56,13 @@ def test_a_replaced_board_is_reported(board, options, node):
         board.set("draft", 2)
 
 
-def test_conflicts_are_false_results(board):
+def test_a_conflict_raises_with_the_current_value(board):
     first = board.set("draft", 1)
-    conflict = board.set("draft", 2)
+    conflict = refused(board.set, "draft", 2).result
     assert (bool(conflict), conflict.outcome, conflict.value) == (False, "conflict", 1)
-    assert not board.txn([{"append": {"key": "facts/a", "value": 1}}], guards=[{"absent": "draft"}])
+    refused(board.txn, [{"append": {"key": "facts/a", "value": 1}}], guards=[{"absent": "draft"}])
     assert board.set("draft", 2, if_version=first.version)
-    assert not board.delete("draft", if_version=1)
+    refused(board.delete, "draft", if_version=1)
     assert board.delete("draft", if_version=2)
     assert board.get("draft") is None
     assert board.get("draft", at_rev=first.rev).value == board.get("draft@1").value == 1
@@ -77,12 +79,11 @@ def test_mutate_retries_three_times(board, bob, conflicts):
             bob.mutate("draft", lambda n: n + 1, default=0)
         return "mine"
 
-    result = board.mutate("draft", change)
+    with pytest.raises(raftboard.Conflict) if conflicts == 4 else nullcontext():
+        board.mutate("draft", change, default=None)
     reports = list(board.watch(kinds=["persistent_conflict"], after_rev=0, timeout=0))
     assert seen == [None, 1, 2, 3]
-    assert (bool(result), board.get("draft").value, len(reports)) == (
-        (True, "mine", 0) if conflicts == 3 else (False, 4, 1)
-    )
+    assert (board.get("draft").value, len(reports)) == (("mine", 0) if conflicts == 3 else (4, 1))
 
 
 def test_iterators_cross_pages(board):
@@ -137,12 +138,12 @@ def test_a_watch_reports_a_gap(board, options, node):
 
 def test_hundreds_of_waits_leave_room_for_other_calls(options):
     async def main():
-        async with raftboard.AsyncBoard(**options) as board:
+        async with raftboard.connect_async(**options) as board:
             watches = await asyncio.gather(*(board.watch("draft") for _ in range(300)))
             waits = asyncio.gather(*map(anext, watches))
             writes = await asyncio.gather(*(board.append("facts/a", n) for n in range(300)))
             assert len({write.version for write in writes}) == 300
-            await board.mutate("draft", lambda _: asyncio.to_thread(str, "go"))
+            await board.mutate("draft", lambda _: asyncio.to_thread(str, "go"), default=None)
             assert [event.value for event in await waits] == ["go"] * 300
 
     asyncio.run(main())

@@ -6,7 +6,7 @@ import pytest
 
 JOB = """
 import pathlib, raftboard
-with raftboard.Board() as board, board.adopt() as lease:
+with raftboard.connect() as board, board.adopt() as lease:
     lease.sleep("before", 0.001)
     pathlib.Path("new.txt").touch()
     if lease.input == "waits late":

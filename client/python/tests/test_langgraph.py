@@ -116,16 +116,6 @@ def test_a_query_orders_the_items_and_removes_none(store, monkeypatch):
         assert store.search(("a",), query="cats\n" + "é" * 9000)[0].key == "k6"
 
 
-def test_a_node_without_search_leaves_the_order_as_it_is(store, relay):
-    for key in "dogs", "cats":
-        store.put(("a",), key, {})
-    problem = b'{"code":"bad_request","status":404,"field":"path","message":"no such route"}'
-    head = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
-    relay.own_answers, relay.own_answers_for = [head % len(problem) + problem], b"/find?"
-    with pytest.warns(UserWarning, match=r"ignores query.*0\.4\.0"):
-        assert [item.key for item in RaftboardStore(relay.board).search(("a",), query="cats")] == ["dogs", "cats"]
-
-
 def test_graphs_share_their_memory(store, bob):
     class State(TypedDict):
         text: str

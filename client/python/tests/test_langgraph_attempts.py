@@ -65,43 +65,43 @@ def test_an_answer_is_not_given_to_the_next_question_too(saver, nested):
     assert saver.run("t", graph, Command(resume="no")) == {"log": ["yes", "no"]}
 
 
-def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(strict, connect):
+def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(board, connect):
     def ask(state):
         return {"log": [interrupt("go on?")]}
 
-    saver, ran = RaftboardSaver(strict), []
-    names = {"board": strict, "saver": saver, "Command": Command, "graph": chain(ran.append, ask, ask).compile(saver)}
+    saver, ran = RaftboardSaver(board), []
+    names = {"board": board, "saver": saver, "Command": Command, "graph": chain(ran.append, ask, ask).compile(saver)}
     page = (ROOT / "docs/langgraph.md").read_text("utf-8")
     exec(re.search("### Wait for a person.*?```python\n(.*?)```", page, re.DOTALL)[1], names)
-    strict.post("claims/a", {"log": []})
+    board.post("claims/a", {"log": []})
     for answer in "yes", "no":
-        with pytest.raises(raftboard.Suspended), strict.claim("claims/a", wait=60) as lease:
+        with pytest.raises(raftboard.Suspended), board.claim("claims/a", wait=60) as lease:
             names["job"](lease)
-        connect(name="ann").answer(*strict.asked(), answer)
-    strict.work("claims/a", names["job"], until_empty=True)
-    assert (strict.result("claims/a"), len(ran)) == ({"log": ["yes", "no"]}, 1)
+        connect(name="ann").answer(*board.asked(), answer)
+    board.work("claims/a", names["job"], until_empty=True)
+    assert (board.result("claims/a"), len(ran)) == ({"log": ["yes", "no"]}, 1)
 
 
-def test_a_node_that_runs_again_after_its_interrupt_posts_no_further_child(strict):
+def test_a_node_that_runs_again_after_its_interrupt_posts_no_further_child(board):
     def ask(state):
-        return {"log": [interrupt([strict.post_to("claims/part", 1, child=True) for _ in range(2)])]}
+        return {"log": [interrupt([board.post_to("claims/part", 1, child=True) for _ in range(2)])]}
 
-    saver = RaftboardSaver(strict)
+    saver = RaftboardSaver(board)
     graph = chain(ask).compile(saver)
-    strict.post("claims/a", {"log": []})
-    with strict.claim("claims/a") as lease:
+    board.post("claims/a", {"log": []})
+    with board.claim("claims/a") as lease:
         saver.run("t", graph, lease.input)
         saver.run("t", graph, Command(resume="done"))
-        assert len(list(strict.children("claims/a"))) == 2
+        assert len(list(board.children("claims/a"))) == 2
 
 
-def test_a_wait_inside_a_node_is_refused(strict):
-    saver = RaftboardSaver(strict)
+def test_a_wait_inside_a_node_is_refused(board):
+    saver = RaftboardSaver(board)
     graph = chain(lambda state: lease.sleep("nap", 60)).compile(saver)
-    strict.post("claims/a", {"log": []})
-    with pytest.raises(ValueError, match=r"call interrupt\(\)"), strict.claim("claims/a") as lease:
+    board.post("claims/a", {"log": []})
+    with pytest.raises(ValueError, match=r"call interrupt\(\)"), board.claim("claims/a") as lease:
         saver.run("t", graph, lease.input)
-    assert strict.counts("claims/*")["parked"] == 1
+    assert board.counts("claims/*")["parked"] == 1
 
 
 def test_a_graph_goes_on_after_a_conditional_edge_has_raised(saver):

@@ -124,7 +124,7 @@ def test_concurrent_jobs_share_a_graph_and_a_thread_id(board, options):
             await saver.arun("t", graph, lease.input)
             return await saver.arun("t", graph, lease.input)
 
-        async with raftboard.AsyncBoard(**options) as own:
+        async with raftboard.connect_async(**options) as own:
             graph = chain(repeat, repeat).compile(checkpointer=(saver := RaftboardSaver(own)))
             await own.work("claims/*", job, concurrency=3, until_empty=True)
 

@@ -8,18 +8,16 @@ from langgraph.store.memory import InMemoryStore
 
 from raftboard.langgraph import RaftboardStore, _stored
 
-NO_ROUTE = b'{"code":"bad_request","status":404,"field":"path","message":"no such route"}'
-NOT_FOUND = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
 SPACES = [("a",), ("a", "b"), ("a", "é"), tuple("abcde"), tuple("abcdf"), ("b", "b")]
 ANYTHING = [None, True, 1, 1.0, "1", "", 2**60, 2**60 + 1, [], [1, {"x": 1, "y": 2}], [1, {"x": 1}], {}, {"x": None}]
 
 
-@pytest.fixture(params=["the node selects", "an older node"])
-def store(request, relay):
+@pytest.fixture(params=["the node selects", "the client selects"])
+def store(request, relay, monkeypatch):
     store = RaftboardStore(relay.board)
     store.setup()
-    if request.param == "an older node":
-        relay.own_answers, relay.own_answers_for = [NOT_FOUND % len(NO_ROUTE) + NO_ROUTE] * 1000, b"/select?"
+    if request.param == "the client selects":
+        monkeypatch.setattr("raftboard.langgraph._MAX_FILTER_BYTES", 0)
     return store
 
 

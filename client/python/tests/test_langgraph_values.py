@@ -1,6 +1,7 @@
 """A resumed graph gets the state that it stored, and a thread answers only its own input."""
 
 import asyncio
+import gc
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
@@ -66,22 +67,39 @@ def parked_reason(board, job):
 
 
 @pytest.mark.parametrize("way", ["run", "invoke", "ainvoke"])
-def test_classes_of_the_schema_need_no_list(strict, way):
+def test_classes_of_the_schema_need_no_list(board, way):
     builder = one_node(Notes, lambda _: {"notes": [NOTE]})
-    graph = builder.compile(saver := RaftboardSaver(strict, prefix=PREFIX))
+    graph = builder.compile(saver := RaftboardSaver(board, prefix=PREFIX))
     if way == "run":
         saver.run("t", graph, {})
     elif way == "invoke":
         graph.invoke({}, THREAD)
     else:
         asyncio.run(graph.ainvoke({}, THREAD))
-    assert builder.compile(RaftboardSaver(strict, prefix=PREFIX)).get_state(THREAD).values == {"notes": [NOTE]}
+    assert builder.compile(RaftboardSaver(board, prefix=PREFIX)).get_state(THREAD).values == {"notes": [NOTE]}
     with pytest.raises(TypeError, match="types="):
-        latest(RaftboardSaver(strict, prefix=PREFIX))
+        latest(RaftboardSaver(board, prefix=PREFIX))
 
 
-def test_subgraphs_and_entrypoints_have_schemas_too(strict):
-    saver = RaftboardSaver(strict, prefix=PREFIX)
+@pytest.mark.parametrize("way", ["run", "invoke", "ainvoke", "get_state", "get_state_history"])
+def test_a_program_that_freezes_its_heap_resumes(board, request, way):
+    builder = one_node(Notes, lambda _: {"notes": [NOTE]})
+    builder.compile(RaftboardSaver(board, prefix=PREFIX)).invoke({}, THREAD)
+    graph = builder.compile(saver := RaftboardSaver(board, prefix=PREFIX))
+    request.addfinalizer(gc.unfreeze)
+    gc.freeze()
+    ways = {
+        "run": lambda: saver.run("t", graph, {}),
+        "invoke": lambda: graph.invoke(None, THREAD),
+        "ainvoke": lambda: asyncio.run(graph.ainvoke(None, THREAD)),
+        "get_state": lambda: graph.get_state(THREAD).values,
+        "get_state_history": lambda: next(graph.get_state_history(THREAD)).values,
+    }
+    assert ways[way]() == {"notes": [NOTE]}
+
+
+def test_subgraphs_and_entrypoints_have_schemas_too(board):
+    saver = RaftboardSaver(board, prefix=PREFIX)
     graph = chain(one_node(Notes, lambda _: {"notes": [NOTE]}).compile()).compile(saver)
     assert saver.run("nested", graph, {"log": [1]}) == {"log": [1]}
 
@@ -92,8 +110,8 @@ def test_subgraphs_and_entrypoints_have_schemas_too(strict):
     assert [saver.run("flow", flow, "Bo") for _ in range(2)] == [Dog(name="Bo")] * 2
 
 
-def test_a_strict_saver_keeps_tuples_aliases_and_the_classes_inside_a_model(strict):
-    saver = RaftboardSaver(strict, prefix=PREFIX, types=[Aliased, Box, Dog])
+def test_a_saver_keeps_tuples_aliases_and_the_classes_inside_a_model(board):
+    saver = RaftboardSaver(board, prefix=PREFIX, types=[Aliased, Box, Dog])
     values = {"plain": {1: (2, [(3,)]), (4, 5): {(6, 7)}}, "box": Box(content=[(Dog(),)]), "send": Send("a", (1,))}
     put(saver, values := values | {"messages": MESSAGES, "aliased": Aliased(pageCount=2)})
     assert latest(saver) == values
@@ -107,23 +125,13 @@ LOSSES = [
 
 
 @pytest.mark.parametrize(("value", "words"), [*LOSSES, (Login(password="hunter2"), "leave the secret out")])
-def test_a_state_that_would_resume_changed_parks_the_item(strict, value, words):
+def test_a_state_that_would_resume_changed_parks_the_item(board, value, words):
     class Holder(TypedDict):
         held: type(value)
 
-    graph = one_node(Holder, lambda _: {"held": value}).compile(saver := RaftboardSaver(strict))
-    reason = parked_reason(strict, lambda _: saver.run("t", graph, {}))
-    assert words in reason and "JSON" in reason and "hunter2" not in f"{reason} {stored(strict)}"
-
-
-@pytest.mark.parametrize(
-    ("value", "words"), [*LOSSES, (Aliased(pageCount=2), "populate_by_name"), ((1, 2), "from tuple into list")]
-)
-def test_another_client_stores_what_langgraph_does_and_warns(board, strict, caplog, value, words):
-    saver, serde = RaftboardSaver(board, prefix=PREFIX, types=[type(value)]), InMemorySaver().serde
-    put(saver, {"value": value}, put(saver, {"value": value}))
-    read = latest(RaftboardSaver(strict, prefix=PREFIX, types=[type(value)]))
-    assert read == {"value": serde.loads_typed(serde.dumps_typed(value))} and caplog.text.count(words) == 1
+    graph = one_node(Holder, lambda _: {"held": value}).compile(saver := RaftboardSaver(board))
+    reason = parked_reason(board, lambda _: saver.run("t", graph, {}))
+    assert words in reason and "JSON" in reason and "hunter2" not in f"{reason} {stored(board)}"
 
 
 def test_a_failed_task_keeps_the_mark_that_leads_to_its_error_handler(board):
@@ -137,8 +145,7 @@ def test_a_failed_task_keeps_the_mark_that_leads_to_its_error_handler(board):
 
 
 @pytest.mark.parametrize("failing", ["plan", "inner", "last"])
-@pytest.mark.parametrize("client", ["board", "strict"])
-def test_a_resume_equals_that_of_the_saver_in_memory(request, caplog, client, failing):
+def test_a_resume_equals_that_of_the_saver_in_memory(board, caplog, failing):
     def history(saver):
         def node(name):
             def run(state):
@@ -157,13 +164,13 @@ def test_a_resume_equals_that_of_the_saver_in_memory(request, caplog, client, fa
         graph.invoke(Command(resume="yes"), THREAD)
         return ran, [(each.values, each.next, each.metadata) for each in graph.get_state_history(THREAD)]
 
-    assert history(RaftboardSaver(request.getfixturevalue(client), prefix=PREFIX)) == history(InMemorySaver())
+    assert history(RaftboardSaver(board, prefix=PREFIX)) == history(InMemorySaver())
     assert not caplog.text
 
 
 @pytest.mark.parametrize("past", ["run", "pruned", "invoke", "two turns"])
-def test_a_thread_does_not_answer_a_new_input_in_silence(board, strict, caplog, past):
-    graph = echo(saver := RaftboardSaver(strict, prefix=PREFIX))
+def test_a_thread_does_not_answer_a_new_input_in_silence(board, caplog, past):
+    graph = echo(saver := RaftboardSaver(board, prefix=PREFIX))
     tea, coffee = {"log": ["tea"]}, {"log": ["coffee"]}
     if past == "two turns":
         saver.run("t", graph, coffee)
@@ -173,49 +180,41 @@ def test_a_thread_does_not_answer_a_new_input_in_silence(board, strict, caplog, 
     assert saver.run("t", graph, tea) == saver.run("t", graph, None) == answer and not caplog.text
     with pytest.raises(ValueError, match="its own thread id"):
         saver.run("t", graph, coffee)
-    lenient = RaftboardSaver(board, prefix=PREFIX)
-    assert lenient.run("t", echo(lenient), coffee) == answer and "its own thread id" in caplog.text
 
 
-def test_a_thread_whose_input_is_gone_says_so(strict, caplog):
-    graph = echo(saver := RaftboardSaver(strict, prefix=PREFIX))
+def test_a_thread_whose_input_is_gone_takes_none(board):
+    graph = echo(saver := RaftboardSaver(board, prefix=PREFIX))
     graph.invoke({"log": ["tea"]}, THREAD)
     saver.prune(["t"])
-    saver.run("t", graph, {"log": ["coffee"]})
-    assert "no longer known" in caplog.text
+    with pytest.raises(ValueError, match=r"no longer known.*pass None"):
+        saver.run("t", graph, {"log": ["coffee"]})
+    assert saver.run("t", graph, None) == {"log": ["tea", "about tea"]}
 
 
-def test_a_job_that_gives_one_thread_two_inputs_is_parked(strict):
-    graph = echo(saver := RaftboardSaver(strict))
-    reason = parked_reason(strict, lambda _: [saver.run("t", graph, {"log": [each]}) for each in ("tea", "coffee")])
+def test_a_job_that_gives_one_thread_two_inputs_is_parked(board):
+    graph = echo(saver := RaftboardSaver(board))
+    reason = parked_reason(board, lambda _: [saver.run("t", graph, {"log": [each]}) for each in ("tea", "coffee")])
     assert "its own thread id" in reason
 
 
-def test_a_later_attempt_resumes_although_its_input_names_the_attempt(strict, caplog):
+def test_a_later_attempt_resumes_although_its_input_names_the_attempt(board, caplog):
     divisors = [1, 0]
-    graph = chain(lambda _: {"log": [5 // divisors.pop()]}).compile(saver := RaftboardSaver(strict))
-    strict.post("claims/a", 0)
-    strict.work("claims/*", lambda lease: saver.run("t", graph, {"log": [lease.attempt]}), **THRICE)
-    assert strict.get("claims/a").value == {"log": [1, 5]} and "another input" in caplog.text
+    graph = chain(lambda _: {"log": [5 // divisors.pop()]}).compile(saver := RaftboardSaver(board))
+    board.post("claims/a", 0)
+    board.work("claims/*", lambda lease: saver.run("t", graph, {"log": [lease.attempt]}), **THRICE)
+    assert board.get("claims/a").value == {"log": [1, 5]} and "another input" in caplog.text
 
 
-def test_an_input_is_the_same_whatever_its_order_and_the_ids_of_its_messages(board, strict, caplog):
+def test_an_input_is_the_same_whatever_its_order_and_the_ids_of_its_messages(board, caplog):
     first = {"messages": [HumanMessage("hi"), ("user", "ho")], "set": {0, 8}, "keys": {1: 1, 2: 2}}
     second = {"keys": {2: 2, 1: 1}, "set": {8} | {0}, "messages": [HumanMessage("hi"), ("user", "ho")]}
-    for client, given in (board, first), (strict, first), (strict, second):
-        saver = RaftboardSaver(client, prefix=PREFIX)
+    for given in first, second:
+        saver = RaftboardSaver(board, prefix=PREFIX)
         saver.run("t", one_node(MessagesState, lambda _: {"messages": [("ai", "hello")]}).compile(saver), given)
     assert not caplog.text
 
 
-def test_a_graph_at_its_recursion_limit_is_parked(strict):
-    graph = conversation(100).compile(saver := RaftboardSaver(strict))
-    reason = parked_reason(strict, lambda _: saver.run("t", graph, {"log": []}, {"recursion_limit": 4}))
+def test_a_graph_at_its_recursion_limit_is_parked(board):
+    graph = conversation(100).compile(saver := RaftboardSaver(board))
+    reason = parked_reason(board, lambda _: saver.run("t", graph, {"log": []}, {"recursion_limit": 4}))
     assert "recursion_limit" in reason
-
-
-def test_another_client_says_that_each_attempt_renews_the_recursion_limit(board, caplog):
-    graph = conversation(6).compile(saver := RaftboardSaver(board))
-    board.post("claims/a", 0)
-    summary = board.work("claims/*", lambda _: saver.run("t", graph, {"log": []}, {"recursion_limit": 4}), **THRICE)
-    assert summary.done == 1 and "raftboard.connect()" in caplog.text

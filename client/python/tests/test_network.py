@@ -12,7 +12,7 @@ import asyncio, threading
 
 def later():
     threading.main_thread().join()
-    asyncio.run(raftboard.AsyncBoard(**options).post_all([raftboard.Item("claims/a", 1)]))
+    asyncio.run(raftboard.connect_async(**options).post_all([raftboard.Item("claims/a", 1)]))
     with board.claim("claims/a") as lease:
         lease.heartbeat()
         lease.complete(2)
@@ -62,7 +62,7 @@ def secure(binary, tmp_path_factory):
 @pytest.mark.parametrize("size", [1, 3_000_000])
 def test_a_refused_client_certificate_is_not_done_and_says_why(secure, size):
     other = secure.folder / "other"
-    board = raftboard.Board(
+    board = raftboard.connect(
         secure.urls, cacert=secure.cacert, cert=other / "n0.crt", key_file=other / "n0.key", timeout=3600
     )
     with pytest.raises(raftboard.NotDone, match=r"refused the client's certificate.*ALERT"):
@@ -76,7 +76,7 @@ def test_replaced_tls_files_are_read_again(secure, tmp_path, caplog):
 
     install(secure.folder / "other", "ca.crt", "n0.crt", "n0.key")
     files = {"cacert": tmp_path / "ca.crt", "cert": tmp_path / "n0.crt", "key_file": tmp_path / "n0.key"}
-    with raftboard.Board(secure.urls, timeout=60, **files) as board:
+    with raftboard.connect(secure.urls, timeout=60, **files) as board:
         with pytest.raises(raftboard.NotDone, match="CERTIFICATE_VERIFY_FAILED"):
             board.append("facts/b", 1)
         install(secure.folder, "ca.crt")

@@ -36,6 +36,7 @@ PARSED = {
     raftboard.Message: "Letter",
     raftboard.Need: "Need",
     raftboard.News: "getNews",
+    raftboard.PathLock: "PathLock",
     raftboard.Phase: "getPhase",
     raftboard.PhaseConflict: "PhaseConflict",
     raftboard.Result: "Result",
@@ -57,7 +58,7 @@ ASSEMBLED = {
     raftboard.Removed: ("listResults", {}, lambda board: board.removed("claims/*")),
     raftboard.SharedFile: ("viewFile", {"key": "file:f-1"}, lambda board: board.read_file("a.md")),
     raftboard.Trace: ("getTrace", {"next": 0}, lambda board: board.trace("a@1")),
-    raftboard.Unlocked: ("unlockPaths", {}, lambda board: board.unlock("a")),
+    raftboard.Unlocked: ("unlockPaths", {"locks": []}, lambda board: board.unlock("a")),
 }
 
 # The names that the client asks for although their schema rightly lacks them.

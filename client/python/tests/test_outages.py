@@ -6,7 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from test_attempts import eventually, post
 
-from raftboard import Stuck
+from raftboard import Item, Stuck
+from raftboard._engine import log
 
 
 @pytest.fixture(params=["single", "batch"])
@@ -24,19 +25,28 @@ def processes(board):
     return [row for worker in board.request("GET", "workers")["workers"] for row in worker.get("processes", [])]
 
 
-def test_a_worker_rides_out_an_outage(board, work):
-    over = threading.Event()
+def test_by_default_a_worker_that_was_healthy_parks_nothing_in_an_outage(board, work, monkeypatch):
+    def end_the_outage_once_it_is_noticed(record):
+        if "check this machine and the services" in record.getMessage():
+            over.set()
+        return True
 
-    def job(_):
-        if not over.is_set():
+    def job(lease):
+        if lease.input == 1:
+            lease.wait_lost(5)  # The board waits for as long as the worker has been succeeding.
+        if lease.input > 1 and not over.is_set():
             raise OSError("503")
 
-    post(board, 30)
+    over, stop = threading.Event(), threading.Event()
+    monkeypatch.setattr(log, "filters", [end_the_outage_once_it_is_noticed])
+    board.post_all(Item(f"claims/{n:02}", n) for n in range(20))
     with ThreadPoolExecutor() as pool:
-        worker = pool.submit(work, job, concurrency=4, ride_out=1800)
-        eventually(lambda: worker.done() or any(row.get("rides_out_ms", 0) > 1_700_000 for row in processes(board)))
-        over.set()
-    assert worker.result().done == 30
+        worker = pool.submit(work, job, until_empty=False, stop=stop)
+        try:
+            eventually(lambda: (counts := board.counts("claims/*"))["done"] + counts["parked"] == 20)
+        finally:
+            stop.set()
+    assert worker.result().done == 20
 
 
 def test_a_dead_slot_is_named_and_parks_nothing(board, work):
@@ -72,7 +82,7 @@ def test_a_worker_says_that_it_drains(board, work):
     assert work(job, stop=stop).done == 1
 
 
-@pytest.mark.parametrize("seconds", [-1, float("nan"), 90_000])
-def test_a_wrong_ride_out_is_refused(work, seconds):
-    with pytest.raises(ValueError, match="ride_out must be"):
-        work(print, ride_out=seconds)
+@pytest.mark.parametrize("option", ["ride_out", "back_off_alone"])
+def test_a_removed_option_names_its_replacement(work, option):
+    with pytest.raises(TypeError, match="retry_for=1800"):
+        work(print, **{option: 1})

@@ -99,7 +99,7 @@ def behind_proxy(secure: Cluster, closed: socket.socket, **changes: Any) -> raft
     files = {"cacert": "ca.crt", "cert": "n0.crt", "key_file": "n0.key"}
     options = {"server_name": "127.0.0.1", "timeout": 60} | files | changes
     options |= {name: secure.folder / options[name] for name in files}
-    return raftboard.Board(f"https://{HOST}:{closed.getsockname()[1]}", **options)
+    return raftboard.connect(f"https://{HOST}:{closed.getsockname()[1]}", **options)
 
 
 def test_an_https_proxy_carries_tls_to_the_node(secure: Cluster, proxy: SecureProxy, closed: socket.socket) -> None:

@@ -1,6 +1,7 @@
 """What a job or a reader hears about the sources of an item."""
 
 import pytest
+from refusals import refused
 
 import raftboard
 
@@ -50,9 +51,9 @@ def test_a_circle_of_reviews_ends(board):
 
 
 def test_an_identical_post_is_accepted(board):
-    assert "accept_identical" in board.post("claims/ask/1", 1).json["hint"]
+    assert "accept_identical" in refused(board.post, "claims/ask/1", 1).hint
     assert board.post("claims/ask/1", 1, accept_identical=True)
-    assert not board.post("claims/ask/1", 1, priority=1, accept_identical=True)
+    refused(board.post, "claims/ask/1", 1, priority=1, accept_identical=True)
 
 
 def test_the_poster_of_a_parent_cancels_its_children(board, connect):
@@ -60,5 +61,5 @@ def test_the_poster_of_a_parent_cancels_its_children(board, connect):
     team.post("claims/parent", 1)
     finish(board, "claims/parent", lambda lease: board.post("claims/child-1", 1).rev)
     board.post("claims/child-2", 1)
-    cancelled = team.cancel("claims/child-*")
-    assert (cancelled.changed, cancelled.forbidden) == (1, 1)
+    cancelled = refused(team.cancel, "claims/child-*").json
+    assert (cancelled["changed"], cancelled["forbidden"]) == (1, 1)

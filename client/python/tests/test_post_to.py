@@ -1,15 +1,13 @@
 """Items whose keys the board chooses, and the wait for one result."""
 
 import asyncio
-import multiprocessing
 import threading
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from systems import needs_fork
 
 import raftboard
-from raftboard import _job_posts, _result_calls
+from raftboard import _result_calls
 
 
 def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
@@ -18,17 +16,17 @@ def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
     assert list(board.keys()) == keys
 
 
-def test_a_job_that_runs_again_gets_the_same_items(strict):
+def test_a_job_that_runs_again_gets_the_same_items(board):
     def job(lease):
-        in_step = lease.step("first", strict.post_to, "claims/child", "a")
+        in_step = lease.step("first", board.post_to, "claims/child", "a")
         values = "aab" if lease.attempt == 1 else "baa"
-        attempts.append({in_step, *(strict.post_to("claims/child", value) for value in values)})
+        attempts.append({in_step, *(board.post_to("claims/child", value) for value in values)})
         assert lease.attempt > 1
 
     attempts = []
-    strict.post("claims/parent", 1)
-    strict.work("claims/parent", job, until_empty=True, retry_after=0)
-    assert attempts == [set(strict.keys("claims/child/*"))] * 2 and len(attempts[0]) == 4
+    board.post("claims/parent", 1)
+    board.work("claims/parent", job, until_empty=True, retry_after=0)
+    assert attempts == [set(board.keys("claims/child/*"))] * 2 and len(attempts[0]) == 4
 
 
 @pytest.fixture
@@ -37,65 +35,53 @@ def pool():
         yield shared
 
 
-def test_a_post_that_its_job_does_not_wait_for_is_made(strict):
+def test_a_post_that_its_job_does_not_wait_for_is_made(board):
     posts = []
-    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(20))
+    board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(20))
     with ThreadPoolExecutor(20) as pool:
-        strict.work(
-            "claims/*", lambda _: posts.append(pool.submit(strict.post_to, "claims/child", 1)), until_empty=True
-        )
-    assert len({post.result() for post in posts}) == strict.counts("claims/child/*")["ready"] == 20
+        board.work("claims/*", lambda _: posts.append(pool.submit(board.post_to, "claims/child", 1)), until_empty=True)
+    assert len({post.result() for post in posts}) == board.counts("claims/child/*")["ready"] == 20
 
 
-def test_a_post_that_a_step_does_not_wait_for_outlasts_a_failed_attempt(strict):
+def test_a_post_that_a_step_does_not_wait_for_outlasts_a_failed_attempt(board):
     def job(lease):
-        lease.step("post", lambda: posts.append(pool.submit(strict.post_to, "claims/child", 1)))
+        lease.step("post", lambda: posts.append(pool.submit(board.post_to, "claims/child", 1)))
         assert lease.attempt > 1
 
     posts = []
-    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(100))
+    board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(100))
     with ThreadPoolExecutor(20) as pool:
-        strict.work("claims/*", job, concurrency=10, until_empty=True, retry_after=0)
-    assert len({post.result() for post in posts}) == strict.counts("claims/child/*")["ready"] == 100
+        board.work("claims/*", job, concurrency=10, until_empty=True, retry_after=0)
+    assert len({post.result() for post in posts}) == board.counts("claims/child/*")["ready"] == 100
 
 
-def test_a_plain_thread_is_told_to_name_its_job(strict, caplog):
+def test_a_plain_thread_must_name_its_job(board):
     def post(**options):
-        thread = threading.Thread(target=strict.post_to, args=("claims/child", 1), kwargs=options)
-        thread.start()
+        def run():
+            try:
+                board.post_to("claims/child", 1, **options)
+            except ValueError as error:
+                refusals.append(str(error))
+
+        (thread := threading.Thread(target=run)).start()
         thread.join()
 
-    _job_posts._warn_of_unknown_job.cache_clear()
-    strict.post("claims/parent", 1)
+    refusals = []
+    board.post("claims/parent", 1)
     for _ in range(2):
         post()
-        with strict.claim("claims/parent") as lease:
+        with board.claim("claims/parent") as lease:
             post(lease=lease.handle)
             post(lease="")
-    assert strict.counts("claims/child/*")["ready"] == 5 and not caplog.text
-    with strict.claim("claims/parent"):
+    with board.claim("claims/parent"):
         post()
-    assert "pass lease=lease.handle" in caplog.text
+    assert board.counts("claims/child/*")["ready"] == 5
+    assert ["pass lease=lease.handle" in refusal for refusal in refusals] == [True]
 
 
-def post_child(options):
-    with raftboard.connect(**options) as board:
-        return board.post_to("claims/child", 1)
-
-
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
-@needs_fork
-def test_a_forked_process_does_not_keep_the_lease_of_its_first_job(strict, options):
-    strict.post("claims/parent", 1)
-    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
-        for _ in range(2):
-            with strict.claim("claims/parent"):
-                assert strict.get(pool.submit(post_child, options).result())
-
-
-def test_jobs_that_run_again_post_once_through_a_shared_pool(strict, pool):
+def test_jobs_that_run_again_post_once_through_a_shared_pool(board, pool):
     def post(value):
-        pool.submit(lambda: strict.post_to("claims/child", value)).result()
+        pool.submit(lambda: board.post_to("claims/child", value)).result()
 
     def job(lease):
         lease.step("first", post, "in a step")
@@ -103,44 +89,44 @@ def test_jobs_that_run_again_post_once_through_a_shared_pool(strict, pool):
         assert lease.attempt > 1
         lease.step("second", post, "in a step")
 
-    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
-    assert strict.work("claims/*", job, concurrency=2, until_empty=True, retry_after=0).done == 2
-    assert sorted(entry.value for entry in strict.entries("claims/child/*")) == ["in a step"] * 4 + ["outside"] * 2
+    board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
+    assert board.work("claims/*", job, concurrency=2, until_empty=True, retry_after=0).done == 2
+    assert sorted(entry.value for entry in board.entries("claims/child/*")) == ["in a step"] * 4 + ["outside"] * 2
 
 
-def test_a_thread_beside_a_job_posts_anew_even_through_the_pool_of_that_job(strict):
+def test_a_thread_beside_a_job_is_not_taken_for_it_even_through_the_pool_of_that_job(board):
     def post():
-        return strict.post_to("claims/child", 1)
+        return board.post_to("claims/child", 1)
 
     def serve():
         for _ in range(2):
             turns.wait()
-            pool.submit(post).result()
+            errors.append(type(pool.submit(post).exception()))
             turns.wait()
 
-    strict.post("claims/parent", 1)
-    turns = threading.Barrier(2, timeout=60)
+    board.post("claims/parent", 1)
+    turns, errors = threading.Barrier(2, timeout=60), []
     with ThreadPoolExecutor(1) as pool:
         threading.Thread(target=serve).start()
         for _ in range(2):
-            with strict.claim("claims/parent"):
+            with board.claim("claims/parent"):
                 pool.submit(post).result()
                 turns.wait()
                 turns.wait()
-    assert strict.counts("claims/child/*")["ready"] == 3
+    assert (board.counts("claims/child/*")["ready"], errors) == (1, [ValueError] * 2)
 
 
-def test_an_async_job_that_runs_again_posts_once_from_an_executor(options, strict):
+def test_an_async_job_that_runs_again_posts_once_from_an_executor(options, board):
     async def job(lease):
-        await asyncio.get_running_loop().run_in_executor(None, strict.post_to, "claims/child", 1)
+        await asyncio.get_running_loop().run_in_executor(None, board.post_to, "claims/child", 1)
         assert lease.attempt > 1
 
     async def main():
         async with raftboard.connect_async(**options) as board:
             return await board.work("claims/parent", job, until_empty=True, retry_after=0)
 
-    strict.post("claims/parent", 1)
-    assert asyncio.run(main()).done == strict.counts("claims/child/*")["ready"] == 1
+    board.post("claims/parent", 1)
+    assert asyncio.run(main()).done == board.counts("claims/child/*")["ready"] == 1
 
 
 def test_a_job_repeats_a_post_of_unknown_outcome_with_its_key(relay, connect, board):
@@ -156,25 +142,25 @@ def test_a_job_repeats_a_post_of_unknown_outcome_with_its_key(relay, connect, bo
     assert list(board.keys("claims/child/*")) == [key]
 
 
-def test_a_batch_names_the_item_for_which_it_posts(strict):
-    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
+def test_a_batch_names_the_item_for_which_it_posts(board):
+    board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
     for _ in range(2):
-        with strict.claim_batch("claims/*", 2) as leases:
+        with board.claim_batch("claims/*", 2) as leases:
             with pytest.raises(ValueError, match="lease=lease"):
-                strict.post_to("claims/child", 1)
+                board.post_to("claims/child", 1)
             for lease in leases:
-                strict.post_to("claims/child", 1, lease=lease)
-    assert strict.counts("claims/child/*")["ready"] == 2
+                board.post_to("claims/child", 1, lease=lease)
+    assert board.counts("claims/child/*")["ready"] == 2
 
 
-def test_a_wait_says_once_that_no_worker_runs_and_returns_the_result(relay, strict, caplog, monkeypatch):
+def test_a_wait_says_once_that_no_worker_runs_and_returns_the_result(relay, board, caplog, monkeypatch):
     monkeypatch.setattr(_result_calls, "QUIET_WAIT", 0.01)
     monkeypatch.setattr(_result_calls, "POLL_TIME", 0.01)
     with ThreadPoolExecutor(1) as pool:
         waiter = pool.submit(relay.board.post_and_wait, "claims", 6, timeout=60)
         for _ in range(3):
             relay.await_request(b"/results/claims/")
-        strict.work("claims", lambda lease: lease.input * 7, until_empty=True)
+        board.work("claims", lambda lease: lease.input * 7, until_empty=True)
         assert waiter.result() == 42
     assert caplog.text.count("`board.work('claims/**', function)`") == 1
 

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 
-def test_the_processes_of_a_command_post_once_each(strict, node, options, python_environment, monkeypatch):
+def test_the_processes_of_a_command_post_once_each(board, node, options, python_environment, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
     script = """
 import os, subprocess, sys
@@ -13,13 +13,13 @@ for _ in range(2):
     subprocess.check_call([sys.executable, "-c", "import raftboard; raftboard.connect().post_to('claims/child', 1)"])
 sys.exit(os.environ["RAFTBOARD_ATTEMPT"] != "2")
 """
-    strict.post("claims/parent", 1)
+    board.post("claims/parent", 1)
     flags = "--until-empty", "--retry-after=1ms", f"--endpoints={node.grpc[0]}", "-b", options["board"]
     node.run("work", "claims/parent", *flags, "--", sys.executable, "-c", script)
-    assert strict.counts("claims/child/*")["ready"] == 2
+    assert board.counts("claims/child/*")["ready"] == 2
 
 
-def test_two_nodes_of_a_resumed_graph_post_one_item_each(strict):
+def test_two_nodes_of_a_resumed_graph_post_one_item_each(board):
     pytest.importorskip("langgraph")
     from langgraph.graph import START, StateGraph
 
@@ -27,17 +27,17 @@ def test_two_nodes_of_a_resumed_graph_post_one_item_each(strict):
 
     def job(lease):
         def first(state):
-            return {"key": strict.post_to("claims/child", 1)}
+            return {"key": board.post_to("claims/child", 1)}
 
         def second(state):
-            key = strict.post_to("claims/child", 1)
+            key = board.post_to("claims/child", 1)
             assert lease.attempt > 1
             return {"keys": [state["key"], key]}
 
-        saver = RaftboardSaver(strict)
+        saver = RaftboardSaver(board)
         graph = StateGraph(dict).add_sequence([first, second]).add_edge(START, "first").compile(checkpointer=saver)
         return saver.run("posts", graph, {})
 
-    strict.post("claims/parent", 1)
-    strict.work("claims/parent", job, until_empty=True, retry_after=0)
-    assert strict.result("claims/parent")["keys"] == list(strict.keys("claims/child/*"))
+    board.post("claims/parent", 1)
+    board.work("claims/parent", job, until_empty=True, retry_after=0)
+    assert board.result("claims/parent")["keys"] == list(board.keys("claims/child/*"))

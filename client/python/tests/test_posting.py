@@ -69,7 +69,7 @@ def test_a_token_for_some_keys_can_post_a_long_list(binary, tmp_path):
         node.command("board", "create", "small")
         node.command("board", "settings", "-b", "small", "max_board_bytes=1048576")
         token = node.token("poster", "--keys=claims/*")
-        with raftboard.Board(node.urls, board="small", token=token, cacert=node.cacert, timeout=60) as board:
+        with raftboard.connect(node.urls, board="small", token=token, cacert=node.cacert, timeout=60) as board:
             with pytest.raises(raftboard.Error, match="nothing was posted"):
                 board.post_all(rows(1000))
             assert board.post_all(rows(700)) == Posted(700)
@@ -97,7 +97,7 @@ def test_a_list_beyond_the_memory_budget_posts_nothing(binary, tmp_path):
         node.command("board", "create", "jobs")
         node.command("node", "settings", "memory_budget=2MiB")
         token = node.token("poster", "--keys=claims/*")
-        with raftboard.Board(node.urls, board="jobs", token=token, cacert=node.cacert, timeout=60) as board:
+        with raftboard.connect(node.urls, board="jobs", token=token, cacert=node.cacert, timeout=60) as board:
             with pytest.raises(raftboard.Error, match=r"memory budget.*nothing was posted.*node settings"):
                 board.post_all(Item(f"claims/{n}", "x" * 1000) for n in range(1000))
             assert list(board.keys("claims/*")) == []
@@ -139,10 +139,10 @@ def test_work_and_results_warn_of_nested_items_that_their_pattern_leaves_out(boa
     warning = "claims/* is one level and leaves out nested items (1); claims/** matches them too"
     assert board.work("claims/*", lambda lease: 1, until_empty=True, concurrency=2).done == 0
     assert list(board.results("claims/*")) == []
-    assert caplog.messages == [warning] * 2
+    assert caplog.messages.count(warning) == 2
     assert board.work("claims/**", lambda lease: 1, until_empty=True).done == 1
     assert len(list(board.results("claims/**"))) == 1
-    assert caplog.messages == [warning] * 2
+    assert caplog.messages.count(warning) == 2
 
 
 def test_a_new_board_takes_nested_keys_and_large_values(board):

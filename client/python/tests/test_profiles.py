@@ -27,7 +27,7 @@ class Founded(Cluster):
         while not (tls.parent / "access.json").exists():
             assert self.nodes[0].poll() is None, (self.folder / "nodes.log").read_text()
             threading.Event().wait(0.02)
-        return raftboard.Board(
+        return raftboard.connect(
             self.urls, cacert=self.cacert, cert=tls / "node.crt", key_file=tls / "node.key", timeout=60
         )
 
@@ -88,7 +88,7 @@ def principal(board):
 
 
 def who(*url, **options):
-    with raftboard.Board(*url, **options) as board:
+    with raftboard.connect(*url, **options) as board:
         return principal(board)
 
 
@@ -109,8 +109,8 @@ def test_a_profile_opens_while_another_process_replaces_one_of_its_files(founded
 def test_a_login_is_all_that_a_program_needs(founded, home, monkeypatch, tmp_path):
     founded.log_in("ann")
     assert who() == "ann"
-    assert asyncio.run(raftboard.AsyncBoard().request("GET", "/v1/whoami"))["principal"] == "ann"
-    with raftboard.Board() as board:
+    assert asyncio.run(raftboard.connect_async().request("GET", "/v1/whoami"))["principal"] == "ann"
+    with raftboard.connect() as board:
         board.post("claims/profile", 3)
         board.work("claims/profile", lambda lease: lease.input**2, until_empty=True, max_attempts=1)
         assert [item.result for item in board.results("claims/profile")] == [9]
@@ -138,7 +138,7 @@ def test_arguments_win_over_variables_and_those_over_the_profile(founded, home, 
     assert (who(), who(profile="second")) == ("ann", "bob")
     monkeypatch.setenv("RAFTBOARD_TOKEN", (home / "profiles/second/token").read_text())
     assert who() == "bob"
-    assert "http://127.0.0.1:8972" in repr(raftboard.Board(profile="none"))
+    assert "http://127.0.0.1:8972" in repr(raftboard.connect(profile="none"))
 
 
 def test_a_refusal_says_where_the_credential_came_from(founded, home, monkeypatch):
@@ -189,7 +189,7 @@ def test_the_token_of_a_profile_goes_to_no_server_of_another_authority(founded, 
 
 def test_a_running_client_follows_a_new_login_only_to_the_same_cluster(founded, home, impostor):
     first = founded.log_in("ann")
-    with raftboard.Board() as board:
+    with raftboard.connect() as board:
         assert principal(board) == "ann"
         second = founded.log_in("bob", "--profile=apollo")
         founded.revoke(first)
@@ -208,7 +208,7 @@ def test_no_token_goes_to_another_cluster_under_the_same_authority(founded, home
     folder = home / "profiles/apollo"
     pin = "apollo@" + json.loads((folder / "profile.json").read_text())["cluster_id"]
     files = {"cacert": folder / "ca.crt", "token_file": folder / "token"}
-    with raftboard.Board() as board, raftboard.Board(founded.urls, profile="none", **files) as child:
+    with raftboard.connect() as board, raftboard.connect(founded.urls, profile="none", **files) as child:
         founded.log_in("bob", "--profile=apollo")
         change_profile(home, cluster_id="another")
         founded.revoke(first)
@@ -228,13 +228,13 @@ def test_variables_lead_to_no_other_cluster_in_silence(founded, home, impostor, 
             worker.setenv(f"RAFTBOARD_{name}", value)
         for named in ({"profile": "apollo"}, {"login": text}):
             with pytest.raises(ValueError, match="variables lead to another cluster"):
-                raftboard.Board(**named)
+                raftboard.connect(**named)
     shutil.copytree(home / "profiles/apollo", home / "profiles/twin")
     change_profile(home, cluster_id="another")
     with monkeypatch.context() as worker:
         worker.setenv("RAFTBOARD_TOKEN_FILE", str(home / "profiles/apollo/token"))
         with pytest.raises(ValueError, match="variables lead to another cluster"):
-            raftboard.Board(profile="twin")
+            raftboard.connect(profile="twin")
     shutil.copy(impostor.cacert, home / "profiles/apollo/ca.crt")
     monkeypatch.setenv("RAFTBOARD_LOGIN", founded.invite("bob")["string"])
     assert who(founded.urls) == "bob"
@@ -273,7 +273,7 @@ def test_a_login_string_works_without_files(founded, home, monkeypatch):
     with pytest.raises(ValueError, match=r"not the usual ones.*RAFTBOARD_URL"):
         who()
     usual = founded.invite("bob", addresses=["n1.invalid:8970", "[::1]:8970"])["string"]
-    assert "['https://n1.invalid:8972', 'https://[::1]:8972']" in repr(raftboard.Board(login=usual))
+    assert "['https://n1.invalid:8972', 'https://[::1]:8972']" in repr(raftboard.connect(login=usual))
     founded.run("login")
     assert who() == "ann"
     founded.revoke(invitation)
@@ -316,7 +316,7 @@ def test_a_damaged_or_misplaced_string_is_refused_and_not_repeated(founded):
     cases += [({place: f"raftboard login {text}"}, "login or join string") for place in ("token", "url")]
     for options, reason in cases:
         with pytest.raises(ValueError, match=reason) as refusal:
-            raftboard.Board(**options)
+            raftboard.connect(**options)
         assert text[70:90] not in str(refusal.value)
 
 
@@ -332,8 +332,8 @@ def test_strict_verification_accepts_a_certificate_and_its_successor(founded, mo
     monkeypatch.setattr(ssl, "create_default_context", strict)
     text = founded.log_in("ann")["string"]
     certificate = founded.cacert.with_name("node.crt")
-    boards = [raftboard.Board(), raftboard.Board(founded.urls, login=text)]
-    boards.append(raftboard.Board(founded.urls, profile="none", cacert=founded.cacert, token=boards[0]._config.token))
+    boards = [raftboard.connect(), raftboard.connect(founded.urls, login=text)]
+    boards.append(raftboard.connect(founded.urls, profile="none", cacert=founded.cacert, token=boards[0]._config.token))
     before = certificate.read_text()
     assert [principal(board) for board in boards] == ["ann"] * 3
     founded.kill(0)

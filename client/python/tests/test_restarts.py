@@ -28,7 +28,7 @@ def test_a_lone_node_names_the_lost_majority_and_never_looks_empty(binary, tmp_p
         # The node knows its own certificate, but the token is in the log that it has not applied.
         for credential in ({"token": token}, {"cert": tmp_path / "n0.crt", "key_file": tmp_path / "n0.key"}):
             caplog.clear()
-            board = raftboard.Board(cluster.urls, cacert=cluster.cacert, timeout=4, **credential)
+            board = raftboard.connect(cluster.urls, cacert=cluster.cacert, timeout=4, **credential)
             with board, pytest.raises(raftboard.NotDone, match="majority: it counts 1 of the 3 voters"):
                 board.post("claims/b", 1)
             assert caplog.text.count("cannot reach a majority") == 1

@@ -36,7 +36,7 @@ def test_results_say_how_many_items_were_removed(board, caplog):
 def test_a_result_outside_the_scope_of_a_token_is_withheld(binary, tmp_path):
     with Cluster(binary, tmp_path, size=1) as node:
         worker, reader = (
-            raftboard.Board(node.urls, token=token, cacert=node.cacert, timeout=60)
+            raftboard.connect(node.urls, token=token, cacert=node.cacert, timeout=60)
             for token in (node.token("w"), node.token("r", "--keys=claims/*"))
         )
         for key, results_key in ("claims/a", "results/w/a"), ("claims/b", None):

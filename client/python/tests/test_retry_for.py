@@ -5,10 +5,8 @@ import re
 import sys
 import threading
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cluster import Cluster
 from test_attempts import eventually, post
 
 import raftboard
@@ -52,7 +50,7 @@ def test_a_rejected_result_and_a_hopeless_item_get_no_extra_tries(board):
         calls[lease.input] += 1
         if lease.input:
             raise Permanent("400")
-        return object()
+        return lease.step("count", lambda: "no number", returns=int)
 
     calls = Counter()
     post(board, 2)
@@ -106,22 +104,10 @@ def test_three_paused_slots_say_so_and_all_leave_the_queue_to_the_healthy_one(bo
     assert len(notices()) == len(set(notices())) == 3
 
 
-def test_a_ride_out_says_how_long_it_lasts_and_how_to_end_it(board, caplog):
-    stop = threading.Event()
-    post(board, 3)
-    with ThreadPoolExecutor() as pool:
-        pool.submit(board.work, "claims/*", down, max_attempts=3, retry_after=0, ride_out=1800, stop=stop)
-        try:
-            eventually(lambda: re.search(r"holds back claims.*ends in \d{4} s, at .*ride_out=0", caplog.text))
-        finally:
-            stop.set()
-
-
 @pytest.mark.parametrize(
     ("wrong", "fix"),
     [
         ({"max_attempts": 1}, "leave out max_attempts"),
-        ({"ride_out": 0}, "leave out ride_out"),
         ({"retry_after": 0}, "leave out retry_after"),
         *(({"retry_for": time}, "retry_for=1800") for time in (-1, 86_401, float("nan"), "30m", True)),
     ],
@@ -134,17 +120,7 @@ def test_options_that_contradict_it_are_refused(board, wrong, fix):
 def test_the_worker_warns_of_a_namespace_that_cuts_the_time_short(board, configure, caplog):
     configure("claims/*:max_attempts=3")
     board.work("claims/*", down, until_empty=True, retry_for=3)
-    assert not caplog.text
+    assert "pauses of" not in caplog.text
     board.work("claims/*", down, until_empty=True, retry_for=4, concurrency=2)
-    (warning,) = caplog.messages
+    (warning,) = (message for message in caplog.messages if "pauses of" in message)
     assert "pauses of 3 s" in warning and "'claims/*:max_attempts=0'" in warning
-
-
-def test_an_older_cluster_refuses_it_but_takes_every_failure(binary, tmp_path):
-    flags = ("--max-feature-level=5",)
-    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
-        post(board, 2)
-        with pytest.raises(raftboard.Error, match="not_active: retry_for needs feature level 6"):
-            board.work("claims/*", down, until_empty=True, retry_for=60)
-        with pytest.raises(Stuck, match="2 parked"):
-            board.work_batch("claims/*", lambda _: [], size=2, until_empty=True, max_attempts=1)

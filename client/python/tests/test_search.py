@@ -4,6 +4,7 @@ import asyncio
 import threading
 
 import pytest
+from refusals import refused
 
 import raftboard
 
@@ -23,7 +24,7 @@ def test_hits_are_ranked_paged_and_marked(board, bob, options):
         assert not board.search(text)
 
     async def second():
-        async with raftboard.AsyncBoard(**options) as other:
+        async with raftboard.connect_async(**options) as other:
             return await other.search("deadlock", pattern="findings/*", limit=1, offset=1)
 
     page = asyncio.run(second())
@@ -82,7 +83,7 @@ def test_every_value_comes_with_its_mark(board, bob):
     assert (item.input_mark.invalidated.reason, item.result_mark.ref) == ("typo", "claims/a@2")
     board.set("plan", 1)
     board.invalidate("plan@1", "old")
-    assert board.set("plan", 2).mark.invalidated.reason == "old"
+    assert refused(board.set, "plan", 2).result.mark.invalidated.reason == "old"
     assert board.search("wrong giraffe").unmatched == ["giraffe"]
 
 

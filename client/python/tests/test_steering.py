@@ -5,9 +5,10 @@ from functools import partial
 
 import pytest
 from cluster import Cluster
+from refusals import not_granted, refused
 
 import raftboard
-from raftboard import Item, Rate, RetryAfter
+from raftboard import Item, Rate
 from raftboard._backlog import prepare
 from raftboard._patterns import KeyFinder
 
@@ -41,13 +42,13 @@ def test_cancelled_items_are_counted_apart_and_come_back_with_a_note(board, capl
         assert board.get(lease.retried.result_ref).value == "first"
 
 
-def test_an_edit_changes_only_what_it_names_and_reports_held_items(board, bob, caplog):
+def test_an_edit_changes_only_what_it_names_and_reports_held_items(board):
     board.post_all([Item("claims/a", 1, assignee="bob"), Item("claims/b", 2)])
-    with board.claim("claims/a", wait=600) as refused, board.claim("claims/b"):
-        assert (bool(refused), refused.why, refused.holder) == (False, "assigned", "bob")
-        edited = board.edit("claims/*", priority=0, delay=600)
-    assert not edited and (edited.changed, edited.held) == (1, 1)
-    assert "edit left 1 of the items of claims/* as they are: they are held" in caplog.text
+    assigned = not_granted(board.claim("claims/a", wait=600)).json
+    assert (assigned["field"], assigned["holder"]) == ("assigned", "bob")
+    with board.claim("claims/b"):
+        edited = refused(board.edit, "claims/*", priority=0, delay=600)
+    assert (edited.json["changed"], edited.json["held"]) == (1, 1) and "they are held" in edited.hint
     assert [record(board)[name] for name in ("priority", "status", "for")] == [0, "delayed", "bob"]
     assert board.work("claims/*", lambda lease: 1, until_empty=True).for_others == 1
     assert board.edit("claims/a", delay=0, assignee="", value=None, needs=["claims/b"], after=["claims/b"])
@@ -58,14 +59,13 @@ def test_an_edit_changes_only_what_it_names_and_reports_held_items(board, bob, c
         board.edit("claims/a", after="claims/b")
 
 
-def test_items_of_another_poster_make_the_result_false(binary, tmp_path, caplog):
+def test_items_of_another_poster_raise_after_the_others_are_changed(binary, tmp_path):
     with Cluster(binary, tmp_path, size=1) as node, node.operator() as operator:
         operator.post("claims/a", 1)
-        with raftboard.Board(node.urls, token=node.token("w"), cacert=node.cacert, timeout=60) as worker:
+        with raftboard.connect(node.urls, token=node.token("w"), cacert=node.cacert, timeout=60) as worker:
             worker.post("claims/b", 2)
-            steered = worker.cancel("claims/*")
-            assert not steered and (steered.changed, steered.forbidden) == (1, 1)
-            assert "only their poster" in caplog.text
+            error = refused(worker.cancel, "claims/*")
+            assert (error.json["changed"], error.json["forbidden"]) == (1, 1) and "only their poster" in error.hint
             with pytest.raises(raftboard.Forbidden):
                 worker.cancel("claims/a")
 
@@ -123,8 +123,11 @@ def test_stuck_names_the_step_for_each_cause(board):
 )
 def test_a_claim_waits_in_a_paused_queue_until_it_has_its_answer(board, relay, steer, why):
     def claim():
-        with relay.board.claim("claims/a", wait=600) as lease:
-            return bool(lease), lease.why, lease.cancelled
+        try:
+            with relay.board.claim("claims/a", wait=600):
+                return ""
+        except raftboard.NotGranted as error:
+            return error.json["field"]
 
     board.post("claims/a", 1)
     board.pause_queue("claims/*")
@@ -132,7 +135,7 @@ def test_a_claim_waits_in_a_paused_queue_until_it_has_its_answer(board, relay, s
         answer = pool.submit(claim)
         relay.await_request(b"wait_ms")
         steer(board)
-    assert answer.result() == (not why, why, why == "cancelled")
+    assert answer.result() == why
 
 
 def test_rules_are_listed_and_lifted_one_by_one(board, caplog):
@@ -149,9 +152,10 @@ def test_rules_are_listed_and_lifted_one_by_one(board, caplog):
     for wrong in {}, {"rate": "9"}, {"rate": 9}, {"rate": "9/M"}, {"rate": "9/mss"}:
         with pytest.raises(ValueError, match="100/m"):
             board.limit_queue("claims/*", **wrong)
-    with board.claim(next="claims/*"), board.claim("claims/b") as second:
+    with board.claim(next="claims/*"):
+        why = not_granted(board.claim("claims/b")).json["field"]
         [rule] = board.rules()
-        assert (second.why, rule.holds_back, rule.running, rule.counts["ready"]) == (*["running_limit"] * 2, 1, 1)
+        assert (why, rule.holds_back, rule.running, rule.counts["ready"]) == (*["running_limit"] * 2, 1, 1)
     board.pause_queue("claims/**", reason="outage")
     board.resume_queue("claims/*")
     assert caplog.messages == ["the rule of claims/** covers items of claims/*, and still pauses them: change it too"]
@@ -161,8 +165,7 @@ def test_rules_are_listed_and_lifted_one_by_one(board, caplog):
 
 def test_an_open_queue_keeps_workers_and_results_waiting_until_it_is_finished(board, relay):
     def claim():
-        with relay.board.claim(next="claims/*", wait=600) as lease:
-            return lease.why
+        return not_granted(relay.board.claim(next="claims/*", wait=600)).json["field"]
 
     board.open_queue("claims/*")
     with pytest.raises(raftboard.Error, match=r"^timeout.*finish_queue"):
@@ -182,39 +185,6 @@ def test_an_open_queue_keeps_workers_and_results_waiting_until_it_is_finished(bo
             board.open_queue("claims/*")
             board.finish_queue("claims/*")
         assert waiting.result() == "finished"
-
-
-def test_below_level_3_steering_is_refused_and_costs_no_attempt(binary, tmp_path):
-    def later(lease):
-        raise RetryAfter(1)
-
-    def later_in_a_block():
-        with board.claim("claims/a") as lease:
-            later(lease)
-
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,
-        node.operator() as board,
-    ):
-        board.post("claims/a", 1)
-        plain = [Item(f"claims/{n}", n) for n in range(300)]  # These fill more than one request.
-        for call in (
-            lambda: board.cancel("claims/*"),
-            lambda: board.retry("claims/*"),
-            lambda: board.pause_queue("claims/*"),
-            lambda: board.post("claims/b", 1, assignee="bob"),
-            lambda: board.post("claims/b", 1, after=["claims/a"]),
-            lambda: board.post_all([*plain, Item("claims/b", 1, assignee="bob")]),
-            lambda: board.post_all([*plain, Item("claims/b", 1, after=["claims/a"])]),
-            lambda: board.work("claims/*", print, until_empty=True, time_limit=60, max_attempts=1),
-            lambda: board.work("claims/*", later, until_empty=True),
-            later_in_a_block,
-        ):
-            with pytest.raises(raftboard.Error, match=r"^not_active"):
-                call()
-            board.close()
-            assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
-            assert board.counts("claims/*")["ready"] == 1
 
 
 def test_an_edit_leaves_a_result_with_its_input(board, caplog):

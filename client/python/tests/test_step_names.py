@@ -8,9 +8,9 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
 
 import pytest
-from cluster import Cluster
 from test_steps import THRICE, in_a_group, never, stored
 
 import raftboard
@@ -76,39 +76,18 @@ def assert_parked_for_its_name(board):
     assert row["attempts"] == 1 and "'page'" in row["reason"] and "its own name" in row["reason"]
 
 
-def test_a_step_passes_its_arguments_on(strict, options):
+def test_a_step_passes_its_arguments_on(board, options):
     async def job(lease):
         return await asyncio.gather(*[lease.step(letter, str.upper, letter) for letter in "abc"])
 
-    with strict.claim("claims/a") as lease:
+    with board.claim("claims/a") as lease:
         assert lease.step("power", pow, 2, 3) == 8
     asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
-    assert strict.get("claims/a").value == ["A", "B", "C"]
-
-
-@pytest.mark.parametrize("resumed", [False, True])
-def test_a_repeated_name_puts_a_warning_on_the_result(board, caplog, resumed):
-    if resumed:
-        with board.claim("claims/a") as lease:
-            lease.step("page", "a".upper)
-    board.work("claims/*", loop_with_one_name, **THRICE)
-    [row] = board.results("claims/*")
-    assert row.result == ["A"] * 3 and row.json["repeated_step"] == "page"
-    assert caplog.text.count("has already run in this attempt") == 1
-
-
-def test_below_level_6_a_repeated_name_only_warns(binary, tmp_path, caplog):
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=5",)) as node,
-        raftboard.Board(url=node.urls[0], timeout=60) as board,
-    ):
-        board.post("claims/a", 1)
-        assert board.work("claims/*", loop_with_one_name, **THRICE).done == 1
-    assert "its own name" in caplog.text
+    assert board.get("claims/a").value == ["A", "B", "C"]
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_strict_client_parks_a_repeated_name_even_if_the_job_catches_the_error(board, options, way):
+def test_a_repeated_name_parks_the_item_even_if_the_job_catches_the_error(board, options, way):
     async def job(lease):
         await lease.step("page", list)
         for name in "page", "another":
@@ -119,22 +98,61 @@ def test_a_strict_client_parks_a_repeated_name_even_if_the_job_catches_the_error
     assert_parked_for_its_name(board)
 
 
-def test_a_repeated_name_spares_the_other_items_of_a_batch(strict):
+async def in_a_task_of_its_own(lease):
+    await lease.step("page", list)
+
+
+FORGOTTEN = {
+    "the step 'page'": lambda lease: lease.step("page", list),
+    "the step 'send'": lambda lease: asyncio.create_task(lease.step("send", list)),
+    "a step": lambda lease: asyncio.create_task(in_a_task_of_its_own(lease)),
+    "lease.complete": lambda lease: lease.complete("the answer"),
+    "lease.fail": lambda lease: lease.fail("bad input"),
+}
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+@pytest.mark.parametrize("name", FORGOTTEN)
+@pytest.mark.parametrize("is_batch", [False, True])
+def test_a_missing_await_parks_the_item(board, options, name, is_batch):
+    async def job(lease):
+        FORGOTTEN[name](lease[0] if is_batch else lease)
+        return [[]]
+
+    client = raftboard.connect_async(**options)
+    work = partial(client.work_batch, size=2) if is_batch else client.work
+    with pytest.raises(raftboard.Stuck):
+        asyncio.run(work("claims/*", job, **THRICE))
+    [row] = board.claims(state="parked")
+    assert row["attempts"] == 1 and f"{name} had not begun" in row["reason"] and "`await`" in row["reason"]
+
+
+def test_a_step_may_lose_a_race_or_be_cancelled_before_it_begins(board, options):
+    async def job(lease):
+        asyncio.create_task(lease.step("needless", never)).cancel()
+        rivals = [lease.step("slow", asyncio.Future), lease.step("fast", lambda: "won")]
+        (winner,), _ = await asyncio.wait(map(asyncio.create_task, rivals), return_when=asyncio.FIRST_COMPLETED)
+        return winner.result()
+
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
+    assert board.get("claims/a").value == "won"
+
+
+def test_a_repeated_name_spares_the_other_items_of_a_batch(board):
     def job(leases):
         return [loop_with_one_name(lease) if lease.input else lease.step("page", list) for lease in leases]
 
-    strict.post("claims/b", 0)
+    board.post("claims/b", 0)
     with pytest.raises(raftboard.Stuck):
-        strict.work_batch("claims/*", job, size=2, **THRICE)
-    assert_parked_for_its_name(strict)
-    assert strict.get("claims/b").value == []
+        board.work_batch("claims/*", job, size=2, **THRICE)
+    assert_parked_for_its_name(board)
+    assert board.get("claims/b").value == []
 
 
-def test_the_job_of_a_strict_command_is_strict_across_its_blocks(board, node, options, python_environment):
-    script = """import os, raftboard
-os.environ["RAFTBOARD_STRICT"] = "1"
+def test_a_name_is_repeated_across_the_blocks_of_a_command(board, node, options, python_environment):
+    script = """import raftboard
 for letter in "ab":
-    with raftboard.Board() as board, board.adopt() as lease:
+    with raftboard.connect() as board, board.adopt() as lease:
         print(lease.step("page", letter.upper))"""
     flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty"
     command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
@@ -142,27 +160,26 @@ for letter in "ab":
     assert_parked_for_its_name(board)
 
 
-@pytest.mark.parametrize("client", [raftboard.AsyncBoard, raftboard.connect_async])
-def test_tasks_that_share_a_name_get_their_own_values(board, options, caplog, client):
+def test_tasks_that_share_a_name_get_their_own_values(board, options, caplog):
     async def job(lease):
         values = await asyncio.gather(*(lease.step("page", letter.upper) for letter in "abc"))
         return [*values, await lease.step("page", "d".upper), stored(board)]
 
     with board.claim("claims/a") as lease:
         lease.step("page", lambda: "from an earlier attempt")
-    asyncio.run(attempt(client(**options), "work", job))
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
     assert board.get("claims/a").value == [*"ABCD", {}] and caplog.text.count("side by side") == 1
 
 
-def test_threads_that_share_a_name_store_nothing(strict):
+def test_threads_that_share_a_name_store_nothing(board):
     def ask(letter):
         together.wait(60)
         return letter
 
     together = threading.Barrier(3)
-    with strict.claim("claims/a") as lease, ThreadPoolExecutor(3) as pool:
+    with board.claim("claims/a") as lease, ThreadPoolExecutor(3) as pool:
         assert list(pool.map(lambda letter: lease.step("page", lambda: ask(letter)), "abc")) == [*"abc"]
-    assert stored(strict) == {}
+    assert stored(board) == {}
 
 
 def in_nested_groups(*steps):
@@ -195,8 +212,7 @@ def test_running_steps_finish_when_a_sibling_fails(board, options, way, join, fa
     async def main():
         loop = asyncio.get_running_loop()
         with once_the_attempt_waits(lambda: loop.call_soon_threadsafe(waiting.set)):
-            client = raftboard.AsyncBoard if join is asyncio.gather else raftboard.connect_async
-            await attempt(client(**options), way, job)
+            await attempt(raftboard.connect_async(**options), way, job)
 
     together, waiting, late = asyncio.Barrier(5), asyncio.Event(), []
     asyncio.run(main())
@@ -243,8 +259,7 @@ def test_a_step_that_fails_its_own_lease_does_not_wait_for_itself(board, caplog)
     assert "running steps" not in caplog.text
 
 
-@pytest.mark.parametrize("client", [raftboard.AsyncBoard, raftboard.connect_async])
-def test_a_job_sees_the_context_variables_that_its_steps_set(board, options, client):
+def test_a_job_sees_the_context_variables_that_its_steps_set(board, options):
     async def spend(fails):
         spent.set(spent.get() + 1)
         if fails:
@@ -257,7 +272,7 @@ def test_a_job_sees_the_context_variables_that_its_steps_set(board, options, cli
         return spent.get()
 
     spent = ContextVar("spent", default=0)
-    asyncio.run(attempt(client(**options), "work", job))
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
     assert board.get("claims/a").value == 2
 
 
@@ -272,15 +287,6 @@ def test_a_step_may_lock_what_its_job_has_locked(board, options):
 
     asyncio.run(attempt(raftboard.connect_async(**options), "claim", job))
     assert board.get("claims/a").value == "edited"
-
-
-def test_without_strictness_a_step_runs_in_the_task_of_its_job(board, options):
-    async def job(lease):
-        task = asyncio.current_task()
-        return await lease.step("a", lambda: asyncio.current_task() is task)
-
-    asyncio.run(attempt(raftboard.AsyncBoard(**options), "work", job))
-    assert board.get("claims/a").value is True
 
 
 def test_a_step_does_not_outlive_the_lock_around_it(board, options):

@@ -51,8 +51,9 @@ def test_a_step_that_was_stored_through_the_handle_is_found(board, handle_of):
         board.request("POST", f"claims/{handle_of(lease)}/steps", {"steps": [{"name": "a", "value": "theirs"}]})
         return lease.step("a", lambda: "ours")
 
-    board.work("claims/*", job, **ONCE)
-    assert board.get("claims/a").value == "theirs"
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", job, **ONCE)
+    assert "has already run in this attempt" in board.get("claims/a").json["lease"]["reason"]
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows cannot fork")

@@ -113,8 +113,8 @@ def in_two_attempts(board, function, returns):
         (AIMessage("a text of LangChain's own class").text, object),
     ],
 )
-def test_every_attempt_gets_what_the_function_returned(strict, caplog, value, returns):
-    assert repr(in_two_attempts(strict, lambda: value, returns)) == repr([value] * 2) and not caplog.text
+def test_every_attempt_gets_what_the_function_returned(board, caplog, value, returns):
+    assert repr(in_two_attempts(board, lambda: value, returns)) == repr([value] * 2) and not caplog.text
 
 
 @pytest.mark.parametrize(
@@ -130,11 +130,11 @@ def test_every_attempt_gets_what_the_function_returned(strict, caplog, value, re
         (Counter("aab"), object),
     ],
 )
-def test_the_type_that_the_reason_suggests_brings_the_value_back(strict, value, returns):
-    reason = reason_after_one_run(strict, lambda: value, returns=returns)
+def test_the_type_that_the_reason_suggests_brings_the_value_back(board, value, returns):
+    reason = reason_after_one_run(board, lambda: value, returns=returns)
     suggested = eval(re.search(r"pass returns=([^(]+)", reason)[1])
-    strict.retry("claims/a")
-    assert repr(in_two_attempts(strict, lambda: value, suggested)) == repr([value] * 2)
+    board.retry("claims/a")
+    assert repr(in_two_attempts(board, lambda: value, suggested)) == repr([value] * 2)
 
 
 @pytest.mark.parametrize(
@@ -151,22 +151,12 @@ def test_the_type_that_the_reason_suggests_brings_the_value_back(strict, value, 
         ({"rows": [{"tags": {"a"}}]}, "result['rows'][0]['tags']"),
     ],
 )
-def test_what_no_type_can_keep_is_named_but_not_shown(strict, caplog, value, words):
-    reason = reason_after_one_run(strict, lambda: value, returns=type(value))
-    assert words in reason and "hunter2" not in f"{reason} {caplog.text} {strict.logs('claims/a').json}"
+def test_what_no_type_can_keep_is_named_but_not_shown(board, caplog, value, words):
+    reason = reason_after_one_run(board, lambda: value, returns=type(value))
+    assert words in reason and "hunter2" not in f"{reason} {caplog.text} {board.logs('claims/a').json}"
 
 
-def test_another_client_stores_the_json_and_warns(board, strict, caplog):
-    with board.claim("claims/a") as lease:
-        assert lease.step("dog", Dog, returns=Animal) == Animal()
-        lease.step("login", lambda: Login(password="hunter2"), returns=Login)
-    assert stored(board) == {"dog": {"name": "Rex", "tricks": 3}, "login": {"password": "**********"}}
-    assert "returns=Dog" in caplog.text and "result.password is a secret" in caplog.text
-    with strict.claim("claims/a") as lease:
-        assert lease.step("dog", never, returns=Dog) == Dog()
-
-
-def test_plain_data_is_parsed_and_may_be_asked_for_again_if_it_does_not_fit(strict):
+def test_plain_data_is_parsed_and_may_be_asked_for_again_if_it_does_not_fit(board):
     answers = [{"tricks": "4", "mood": "good"}, {"tricks": "many"}]
-    strict.work("claims/*", lambda lease: lease.step("ask", answers.pop, returns=Dog).tricks, **THRICE)
-    assert strict.get("claims/a").value == 4
+    board.work("claims/*", lambda lease: lease.step("ask", answers.pop, returns=Dog).tricks, **THRICE)
+    assert board.get("claims/a").value == 4

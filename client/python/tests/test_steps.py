@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from decimal import Decimal
 
 import pytest
-from cluster import Cluster
 
 import raftboard
 from raftboard import _steps
@@ -55,7 +54,6 @@ def once_a_step_waits(action):
 def test_every_attempt_sees_the_same_values(board, bob):
     for client, plan, nothing in (board, lambda: Plan(("a",)), lambda: None), (bob, never, never):
         with client.claim("claims/a") as lease:
-            assert lease.step("plain", plan) == {"parts": ["a"]}
             assert lease.step("typed", plan, returns=Plan) == Plan(("a",))
             assert lease.step("ä, /?&=+%", nothing) is None
     assert [(step.name, step.generation) for step in board.steps("claims/a", prefix="t")] == [("typed", 1)]
@@ -70,7 +68,7 @@ def test_an_async_step_takes_any_function(board, options):
         values = await asyncio.gather(*map(lease.step, "abc", functions))
         return sum(values) // (lease.attempt - 1)
 
-    asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", job, **THRICE))
+    asyncio.run(raftboard.connect_async(**options).work("claims/*", job, **THRICE))
     assert board.get("claims/a").value == 3 and stored(board) == {}
 
 
@@ -83,12 +81,12 @@ def test_a_step_that_goes_wrong_stores_nothing(board):
         with pytest.raises(TypeError, match="lambda"):
             lease.step("a", 1)
         assert stored(board) == {}
-        lease.step("a", lambda: 1)
-        with pytest.raises(TypeError, match="forget_steps"):
-            lease.step("a", never, returns=Plan)
         for name in "", "a\n", "x" * 257:
             with pytest.raises(raftboard.Error, match="bad_request"):
                 lease.step(name, never)
+        lease.step("a", lambda: 1)
+    with pytest.raises(TypeError, match="forget_steps"), board.claim("claims/a") as lease:
+        lease.step("a", never, returns=Plan)
 
 
 def test_a_fenced_worker_neither_stores_nor_starts_a_step(board):
@@ -123,7 +121,7 @@ def test_a_step_that_cannot_be_stored_is_paid_for_once(board, options, configure
             with board.claim("claims/a") as lease:
                 lease.step("a", make)
         else:
-            asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", grouped, **THRICE))
+            asyncio.run(raftboard.connect_async(**options).work("claims/*", grouped, **THRICE))
     [row] = board.claims(state="parked")
     assert row["attempts"] == 1 and reason in row["reason"]
 
@@ -203,29 +201,6 @@ async def in_a_group(*steps):
             group.create_task(step)
 
 
-def test_below_level_5_a_step_stops_the_worker_and_costs_no_attempt(binary, tmp_path):
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=4",)) as node,
-        node.operator(name="alice") as board,
-    ):
-        board.post("claims/a", 1)
-        client = raftboard.AsyncBoard(url=node.urls[0], timeout=60)
-
-        def grouped(*leases):
-            return in_a_group(*(in_a_group(lease.step("a", never)) for lease in leases))
-
-        for work in (
-            lambda: board.work("claims/*", lambda lease: lease.step("a", never), concurrency=2, **THRICE),
-            lambda: board.work_batch("claims/*", lambda leases: leases[0].step("a", never), size=2, **THRICE),
-            lambda: asyncio.run(client.work("claims/*", grouped, **THRICE)),
-            lambda: asyncio.run(client.work_batch("claims/*", lambda leases: grouped(*leases), size=2, **THRICE)),
-        ):
-            with pytest.raises(raftboard.Error, match="not_active"):
-                work()
-        with board.claim("claims/a") as lease:
-            assert lease.attempt == 1
-
-
 def test_a_cancelled_task_still_stores_what_it_has_paid_for(board, options, relay):
     async def main():
         task, loop = asyncio.current_task(), asyncio.get_running_loop()
@@ -234,7 +209,7 @@ def test_a_cancelled_task_still_stores_what_it_has_paid_for(board, options, rela
             loop.call_soon_threadsafe(task.cancel)
             relay.cut_off = False
 
-        async with raftboard.AsyncBoard(**options | {"url": relay.url, "timeout": 1}).claim("claims/a") as lease:
+        async with raftboard.connect_async(**options | {"url": relay.url, "timeout": 1}).claim("claims/a") as lease:
             with once_a_step_waits(cancel):
                 await lease.step("a", lambda: setattr(relay, "cut_off", True))
 
@@ -245,7 +220,7 @@ def test_a_cancelled_task_still_stores_what_it_has_paid_for(board, options, rela
 
 def test_a_command_of_work_resumes_and_parks(board, node, options, python_environment):
     script = """import os, raftboard
-with raftboard.Board() as board, board.adopt() as lease:
+with raftboard.connect() as board, board.adopt() as lease:
     first = lease.step("a", lambda: lease.attempt if lease.input else object())
     if lease.attempt == 1:
         os._exit(1)
@@ -275,9 +250,3 @@ def test_an_item_that_waits_can_forget_its_steps(board):
     assert stored(board)
     board.retry("claims/a", status=None, forget_steps=True)
     assert not stored(board)
-
-
-def test_a_name_that_one_attempt_uses_twice_gets_a_warning(board, caplog):
-    with board.claim("claims/a") as lease:
-        assert [lease.step("page", function) for function in (list, never)] == [[], []]
-    assert "give each step its own name" in caplog.text

@@ -42,7 +42,7 @@ def test_a_lease_is_lost_at_its_time_limit_although_no_node_says_so(board, relay
 
 def test_an_async_job_is_cancelled_with_its_item_or_at_its_time_limit(board, options):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2), Item("claims/c/late", 3)])
-    client, stopped = raftboard.AsyncBoard(**options), []
+    client, stopped = raftboard.connect_async(**options), []
 
     async def job(lease):
         if lease.key == "claims/b":
@@ -119,12 +119,14 @@ except KeyboardInterrupt:
 """
 
 
-def test_ctrl_c_reaches_the_job_whose_item_it_gives_back(board, start_script):
+def test_a_second_ctrl_c_reaches_the_job_whose_item_it_gives_back(board, start_script):
     board.post("claims/a", 1)
     worker = start_script(INTERRUPTED_WORKER)
     assert worker.stdout.readline() == "began\n"
     send_signal(worker, signal.SIGINT)
-    assert worker.communicate(timeout=60) == ("True\n", "")
+    assert "got SIGINT" in worker.stderr.readline()
+    send_signal(worker, signal.SIGINT)
+    assert worker.communicate(timeout=60)[0] == "True\n"
     assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
 
 

@@ -15,10 +15,10 @@ from raftboard import _proxy
 from raftboard._engine import engine
 
 WAITS = {
-    "blocking": "with raftboard.Board(**options).claim('claims/a') as lease: print(flush=True); lease.wait_lost()",
+    "blocking": "with raftboard.connect(**options).claim('claims/a') as lease: print(flush=True); lease.wait_lost()",
     "async": """
 async def main():
-    await raftboard.AsyncBoard(**options).get("draft")
+    await raftboard.connect_async(**options).get("draft")
     print(flush=True)
     await asyncio.Future()
 asyncio.run(main())
@@ -105,7 +105,7 @@ def test_an_async_job_is_not_cancelled_before_its_time_limit(board, options):
     board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(4))
     limits = {"time_limit": 1, "max_attempts": 1, "concurrency": 4}
     with pytest.raises(raftboard.Stuck):
-        asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", job, until_empty=True, **limits))
+        asyncio.run(raftboard.connect_async(**options).work("claims/*", job, until_empty=True, **limits))
     assert set(lost) == {True}
 
 
@@ -132,7 +132,7 @@ def test_a_connection_that_is_reset_logs_no_traceback(caplog):
     with socket.create_server(("127.0.0.1", 0)) as server:
         threading.Thread(target=reset, daemon=True).start()
         with pytest.raises(raftboard.NotDone):
-            raftboard.Board(f"http://127.0.0.1:{server.getsockname()[1]}", timeout=1).get("draft")
+            raftboard.connect(f"http://127.0.0.1:{server.getsockname()[1]}", timeout=1).get("draft")
     assert "Traceback" not in caplog.text
 
 

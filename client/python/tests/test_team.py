@@ -10,6 +10,7 @@ from urllib.parse import unquote
 
 import pytest
 from cluster import ROOT
+from refusals import not_granted, refused
 from systems import needs_links, needs_shell
 
 import raftboard
@@ -35,9 +36,8 @@ def test_blocks_exclude_each_other_and_the_next_in_line_gets_the_paths(board, bo
     with ThreadPoolExecutor() as pool:
         with board.lock(["./src/", PureWindowsPath("my docs\\a.md")]) as first:
             assert first.paths == ["src", "my docs/a.md"]
-            with board.lock(["free", "src/a.go"]) as second:
-                assert (bool(second), second.outcome, second.paths) == (False, "held", [])
-                assert [(other.path, other.holder) for other in second.in_the_way] == [("src", "alice")]
+            second = pool.submit(not_granted, board.lock(["free", "src/a.go"], wait=0)).result()
+            assert [(row["path"], row["holder"]) for row in second.json["locks"]] == [("src", "alice")]
             taking = pool.submit(take)
             await_line(board, 1)
             assert {agent.name: agent.status for agent in board.who()} == {"alice": "working", "bob": "waiting"}
@@ -53,8 +53,7 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
     monkeypatch.chdir(tmp_path / "pkg")
     with board.lock(["CLAUDE.md", "cafe\u0301"]) as lock:
         assert lock.paths == ["CLAUDE.md", "caf\u00e9", "AGENTS.md"]
-        with bob.lock("AGENTS.md") as second:
-            assert not second
+        not_granted(bob.lock("AGENTS.md", wait=0))
     assert held(board) == []
     with board.lock(["CLAUDE.md", *map(str, range(255))]) as full:
         assert full.paths[-1] == "AGENTS.md"
@@ -74,21 +73,19 @@ def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypat
 
 
 def test_a_block_that_was_not_entered_does_not_pass_for_a_grant(board, options):
-    for client, statement in (board, "`with "), (raftboard.AsyncBoard(**options), "`async with "):
+    for client, statement in (board, "`with "), (raftboard.connect_async(**options), "`async with "):
         with pytest.raises(TypeError, match=statement):
             bool(client.lock("src"))
         for block in client.claim("claims/a"), client.claim_all(["claims/a"]), client.lock_phase("plan"):
-            with pytest.warns(RuntimeWarning, match=statement) as caught:
-                assert block
-            assert caught[0].filename == __file__
+            with pytest.raises(TypeError, match=statement):
+                bool(block)
     with board.claim("claims/a") as lease, pytest.raises(TypeError, match="until it is entered"):
         bool(lease.lock("src"))
 
 
-@pytest.mark.parametrize(("path", "warning"), [("docs/*.md", "no wildcards"), ("/home/ann/a.go", "is absolute")])
-def test_a_path_that_protects_nothing_gets_a_warning(board, path, warning):
-    with pytest.warns(UserWarning, match=warning), board.lock(path) as lock:
-        assert lock
+def test_an_absolute_path_outside_the_repository_gets_a_warning(board):
+    with pytest.warns(UserWarning, match="is absolute"), board.lock("/home/ann/a.go") as lock:
+        assert lock.paths == ["/home/ann/a.go"]
 
 
 def test_a_lock_is_taken_and_given_back_once_when_answers_get_lost(relay, bob):
@@ -119,15 +116,13 @@ def test_an_item_that_would_wait_for_ever_is_told_so(board):
         with other.lock("b"):
             crossing = pool.submit(cross, one)
             await_line(board, 1)
-            with other.lock("a", wait=600) as refused:
-                assert (bool(refused), refused.deadlock) == (False, True)
+            assert pool.submit(not_granted, other.lock("a", wait=600)).result().json["field"] == "deadlock"
         assert crossing.result()
 
 
 def test_a_forced_unlock_reaches_the_holder_before_its_next_renewal(board, bob):
     with pytest.raises(raftboard.LeaseLost, match="'b' has ended"), board.lock(["a", "b"], ttl=3600) as lock:
-        refused = bob.unlock("b")
-        assert (bool(refused), refused.held_by_others[0].holder) == (False, "alice")
+        assert "alice still holds" in refused(bob.unlock, "b").message
         assert bob.unlock("b", force=True).count == 1
         assert lock.wait_lost(60)
     assert held(board) == []
@@ -172,7 +167,7 @@ def test_cancelling_an_item_ends_its_wait_for_a_lock(board, bob):
 @pytest.mark.parametrize("for_item", [False, True])
 def test_a_task_that_is_cancelled_while_it_waits_leaves_no_lock(options, bob, for_item):
     async def scenario():
-        async with raftboard.AsyncBoard(**options) as board, board.claim("claims/a") as lease:
+        async with raftboard.connect_async(**options) as board, board.claim("claims/a") as lease:
 
             async def take():
                 async with board.lock("src", wait=600, lease=lease.handle if for_item else None):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from cluster import Cluster
+from refusals import refused
 from systems import needs_fork, needs_unix
 
 import raftboard
@@ -22,7 +23,7 @@ def cluster(binary, tmp_path_factory):
 
 
 def client(cluster, *flags, first=0):
-    return raftboard.Board(
+    return raftboard.connect(
         cluster.urls_from(first), token=cluster.token("w", *flags), cacert=cluster.cacert, timeout=60
     )
 
@@ -90,7 +91,7 @@ def test_a_write_that_reached_no_node_is_not_done(connect, node):
 def test_forked_children_use_their_own_connections_and_leave_leases_alone(board, options):
     script = f"""
 import gc, os, sys, raftboard
-with raftboard.Board(**{options}) as board, board.claim("claims/a") as lease:
+with raftboard.connect(**{options}) as board, board.claim("claims/a") as lease:
     child = os.fork()
     gc.collect()
     for n in range(20):
@@ -123,7 +124,7 @@ with raftboard.Board(**{options}) as board, board.claim("claims/a") as lease:
 )
 def test_the_constructor_refuses_bad_settings_without_showing_secrets(bad):
     with pytest.raises(ValueError) as refused:
-        raftboard.Board(**bad)
+        raftboard.connect(**bad)
     assert "secret" not in str(refused.value)
 
 
@@ -131,7 +132,7 @@ def test_the_constructor_refuses_bad_settings_without_showing_secrets(bad):
 def test_a_file_without_a_token_is_refused(tmp_path, content):
     (tmp_path / "my.token").write_bytes(content)
     with pytest.raises(ValueError, match=r"my\.token holds no token") as refused:
-        raftboard.Board(token_file=tmp_path / "my.token")
+        raftboard.connect(token_file=tmp_path / "my.token")
     assert "secret" not in str(refused.value)
 
 
@@ -143,7 +144,7 @@ def test_settings_come_from_the_environment_and_a_token_file_is_read_again(clust
             URL=",".join(cluster.urls), CACERT=cluster.cacert, TOKEN_FILE=file, TIMEOUT="1m"
         ).items():
             patch.setenv(f"RAFTBOARD_{name}", str(value))
-        board = raftboard.Board()
+        board = raftboard.connect()
     assert board.append("facts/token", 1)
     cluster.command("token", "revoke", old.split("_")[1])
     with pytest.raises(raftboard.Forbidden):
@@ -156,12 +157,12 @@ def test_settings_come_from_the_environment_and_a_token_file_is_read_again(clust
 def test_certificates_are_verified(cluster):
     for wrong in {}, {"cacert": cluster.cacert, "server_name": "other.invalid"}:
         with pytest.raises(raftboard.NotDone, match="CERTIFICATE_VERIFY_FAILED"):
-            raftboard.Board(cluster.urls, timeout=60, **wrong).append("facts/a", 1)
+            raftboard.connect(cluster.urls, timeout=60, **wrong).append("facts/a", 1)
 
 
 def test_roles_and_scopes_apply(cluster):
     observer, scoped = client(cluster, "--role=observer"), client(cluster, "--keys=findings/*")
-    anonymous = raftboard.Board(cluster.urls, cacert=cluster.cacert, timeout=60)
+    anonymous = raftboard.connect(cluster.urls, cacert=cluster.cacert, timeout=60)
     assert scoped.append("findings/a", 1)
     assert observer.get("findings/a").value == 1
     for call in (
@@ -177,10 +178,10 @@ def test_roles_and_scopes_apply(cluster):
 
 def test_a_worker_cannot_read_an_unfinished_phase(cluster):
     token = cluster.token("planner", "--role=orchestrator")
-    with raftboard.Board(cluster.urls, token=token, cacert=cluster.cacert, timeout=60) as owner:
+    with raftboard.connect(cluster.urls, token=token, cacert=cluster.cacert, timeout=60) as owner:
         owner.define_phase("a")
         owner.write_phase("a", {"x": 1}, version_read=0)
-    assert client(cluster).read_phase("a") is None
+    assert refused(client(cluster).read_phase, "a").code == "not_ready"
 
 
 def test_a_burst_beyond_the_rate_limit_is_delayed(binary, tmp_path):
@@ -234,11 +235,11 @@ def test_threads_a_watch_a_lease_a_lock_and_waits_survive_a_killed_leader(cluste
 
     def wait_in_line():
         with board.claim("claims/kill", wait=120) as lease:
-            return lease.outcome
+            return lease.json["outcome"]
 
     def wait_for_paths():
         with board.lock("src/a.go", wait=120) as lock:
-            return lock.outcome
+            return lock.json["outcome"]
 
     with ThreadPoolExecutor(10) as pool, board.claim("claims/kill"), board.lock("src") as lock:
         locking, asking = pool.submit(wait_for_paths), pool.submit(board.ask, "human", "Done?", wait=120)

@@ -72,7 +72,7 @@ def test_an_async_handler_that_feeds_itself_ends_parked(board, options, batch):
         async def echo(lease):
             await other.append("findings/a", next_round(lease))
 
-        async with raftboard.AsyncBoard(**options) as other:
+        async with raftboard.connect_async(**options) as other:
             if batch:
                 await other.work_batch(ITEMS, lambda some: asyncio.gather(*map(echo, some)), size=4, until_empty=True)
             else:
@@ -84,7 +84,7 @@ def test_an_async_handler_that_feeds_itself_ends_parked(board, options, batch):
 
 
 def test_a_script_that_feeds_itself_ends_parked(board, binary, node, options, python_environment):
-    script = "import raftboard; b = raftboard.Board(); b.get('findings/a').version > 4 or b.append('findings/a', 0)"
+    script = "import raftboard; b = raftboard.connect(); b.get('findings/a').version > 4 or b.append('findings/a', 0)"
     flags = f"--endpoints={node.grpc[0]}", f"-b={options['board']}", "--timeout=1m", "--until-empty", "--max-attempts=1"
     environment = python_environment | {"RAFTBOARD_URL": options["url"]}
     subprocess.run([binary, "work", ITEMS, *flags, "--", sys.executable, "-c", script], env=environment, timeout=240)
@@ -112,7 +112,7 @@ def test_an_unrelated_task_writes_for_itself(board, options):
             await other.append("findings/a", "unrelated")
 
         claimed, task = asyncio.Event(), asyncio.create_task(unrelated())
-        async with raftboard.AsyncBoard(**options) as other, other.claim(next=ITEMS):
+        async with raftboard.connect_async(**options) as other, other.claim(next=ITEMS):
             claimed.set()
             await asyncio.gather(task, other.append("findings/a", "child"))
 

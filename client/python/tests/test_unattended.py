@@ -37,16 +37,6 @@ def test_a_pause_uses_no_attempt_and_keeps_its_reason_and_counts(board, work):
     assert [result.sums for result in board.results("claims/*")] == [{"tokens": 2}]
 
 
-def test_at_level_4_a_pause_postpones_the_item_and_says_so(binary, tmp_path, caplog):
-    with (
-        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=4",)) as node,
-        node.operator() as board,
-    ):
-        post(board)
-        assert board.work("claims/*", pauses_once, until_empty=True) == WorkSummary(done=1, postponed=1)
-    assert "cannot pause" in caplog.text
-
-
 def test_a_delay_may_be_a_providers_header(board):
     later = formatdate(time.time() + 3600, usegmt=True) + "\r"
     assert 3000 < RetryAfter(later).seconds <= 3600
@@ -102,7 +92,9 @@ def test_each_job_gets_its_own_prints(board, options, blocking):
         board.work("claims/*", job, **arguments)
     else:
         asyncio.run(
-            raftboard.AsyncBoard(**options).work("claims/*", lambda lease: asyncio.to_thread(job, lease), **arguments)
+            raftboard.connect_async(**options).work(
+                "claims/*", lambda lease: asyncio.to_thread(job, lease), **arguments
+            )
         )
     assert [board.logs(f"claims/{n}").text for n in range(3)] == [f"claims/{n}\n" for n in range(3)]
 
@@ -138,7 +130,7 @@ def test_a_hook_sees_the_reason_and_its_rejection_costs_no_attempt(binary, tmp_p
 
 
 def test_the_command_line_delivers_the_counts_of_a_python_job_that_dies(binary, tmp_path, monkeypatch):
-    script = "import os, raftboard\nwith raftboard.Board().adopt() as job: job.progress(usd=1e-7); os._exit(0)"
+    script = "import os, raftboard\nwith raftboard.connect().adopt() as job: job.progress(usd=1e-7); os._exit(0)"
     monkeypatch.setenv("PYTHONPATH", str(Path(raftboard.__file__).parents[1]))
     with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
         post(board)

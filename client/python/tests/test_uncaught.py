@@ -13,7 +13,6 @@ PARKING = {
     "a client": f"with raftboard.connect(): {RAISE}",
     "a coroutine": f"async def main(): {RAISE}\nasyncio.run(main())",
     "an adopted lease": f"with raftboard.connect() as board, board.adopt(): {RAISE}",
-    "a board that is not strict": f"with raftboard.Board() as board, board.adopt(): {RAISE}",
 }
 unix_only = pytest.mark.skipif(sys.platform == "win32", reason="it needs the tools of Unix")
 
@@ -23,14 +22,14 @@ def program(code):
 
 
 @pytest.fixture
-def run_command(strict, node, options, python_environment):
+def run_command(board, node, options, python_environment):
     """Post one item, and run `raftboard` with these arguments. Return the item and the standard error."""
 
     def run(verb, *arguments):
-        strict.post("claims/a", 1)
+        board.post("claims/a", 1)
         command = node.binary, verb, f"--endpoints={node.grpc[0]}", "-b", options["board"], *arguments
         worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, timeout=120)
-        (item,) = strict.results("claims/a", unfinished=True)
+        (item,) = board.results("claims/a", unfinished=True)
         return item, worker.stderr.decode()
 
     return run
@@ -116,9 +115,9 @@ def test_parking_needs_no_url(run_job):
     assert item.attempts == 1
 
 
-def test_a_key_that_only_serves_as_a_lock_is_not_parked(strict, node, options, python_environment):
+def test_a_key_that_only_serves_as_a_lock_is_not_parked(board, node, options, python_environment):
     flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--claim=claims/lock"
     command = node.binary, "run", *flags, "--", *program(RAISE)
     assert subprocess.run(command, env=python_environment, check=False, timeout=120).returncode == 1
-    with strict.claim("claims/lock") as lease:
+    with board.claim("claims/lock") as lease:
         assert lease.generation == 2

@@ -21,8 +21,8 @@ CALLER = """
 import signal, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
 try:
-    with board.{claim} as got:
-        print("ok" if got else got.outcome, flush=True)
+    with board.{claim}:
+        print("ok", flush=True)
         time.sleep(3600)
 except raftboard.Error as error:
     print(error.code, flush=True)

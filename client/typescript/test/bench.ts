@@ -19,8 +19,8 @@ function commands(n: number): Record<string, [string, ...string[]]> {
   ];
   return {
     TypeScript: [process.execPath, "--input-type=module", "-e", typescript],
-    "Python Board": [python, "-c", `${imports}\n${job}\nraftboard.Board().${work}`],
-    "Python AsyncBoard": [python, "-c", `${imports}\nasync ${job}\nasyncio.run(raftboard.AsyncBoard().${work})`],
+    "Python Board": [python, "-c", `${imports}\n${job}\nraftboard.connect().${work}`],
+    "Python AsyncBoard": [python, "-c", `${imports}\nasync ${job}\nasyncio.run(raftboard.connect_async().${work})`],
   };
 }
 

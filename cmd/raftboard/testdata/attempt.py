@@ -6,14 +6,14 @@ import raftboard
 
 op, key, text = sys.argv[1:]
 try:
-    with raftboard.Board() as board:
+    with raftboard.connect() as board:
         if op == "append":
             assert board.append(key, text)
         elif op == "get":
             assert board.get(key)
         elif op == "claim":
-            with board.claim(key) as lease:
-                assert lease
+            with board.claim(key):
+                pass
         else:
             loop = board.request("POST", "loops", {"ttl_ms": 600_000})["loop"]
             board.request("POST", "memory", {"command": "create", "path": key, "file_text": text}, loop=loop)

@@ -33,7 +33,7 @@ func TestClientsUseAnOutgoingProxyOnlyWhereTheyNeedIt(t *testing.T) {
 	clients := []string{
 		"RAFTBOARD_CONFIG_DIR=$(mktemp -d) raftboard login - <string",
 		"raftboard append facts/a 1",
-		os.Getenv("TEST_PYTHON") + ` -c 'import raftboard; raftboard.Board().append("facts/a", "x" * 100_000)'`,
+		os.Getenv("TEST_PYTHON") + ` -c 'import raftboard; raftboard.connect().append("facts/a", "x" * 100_000)'`,
 	}
 	var running sync.WaitGroup
 	// try starts each client, which must succeed, or else fail with all these words.

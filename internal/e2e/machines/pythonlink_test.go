@@ -31,7 +31,7 @@ func TestAPythonWorkerOnAThinLinkMovesLittleMoreThanItsPayload(t *testing.T) {
 	thin := n.BehindProxy()
 	worker.Paste("raftboard login STRING", login)
 	worker.WriteFile("worker.py", `import raftboard
-print(raftboard.Board().work("claims/*", lambda lease: len(lease.input), concurrency=32, until_empty=True))
+print(raftboard.connect().work("claims/*", lambda lease: len(lease.input), concurrency=32, until_empty=True))
 `)
 	worker.Run("export PYTHONPATH=" + machines.Quote(machines.Repository(t)+"/client/python/src"))
 

@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import replace
 
-from . import _features
 from ._engine import backoff, linger, log
 from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._records import Object
@@ -49,8 +48,7 @@ class BoardAdditions:
             with self._lock:
                 amounts, self._unsent = self._unsent.values, Totals()
             try:
-                with _features.ADDED_COUNTS.required():
-                    await self._send(amounts)
+                await self._send(amounts)
             # The job does not fail for this, because its next attempt would only pay the same costs again.
             except Error as error:
                 log.warning("the sums of %s lack %s, which the board refused: %s", self._grant["key"], amounts, error)

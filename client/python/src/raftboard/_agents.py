@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from . import _features
 from ._errors import Error, NotFound
 from ._inbox import _Attempt, _job
 from ._jobagent import separate_job
@@ -34,18 +33,9 @@ class AgentCalls(SearchCalls):
         A view hides your own writes. If the caller is a job, it hides only that job's writes, and shows those of other
         jobs with your name. That holds if you pass a `lease`, in a worker's job, and under `raftboard work`.
         """
-
-        async def read(whose: Object) -> str:
-            request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None, **whose)
-            return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
-
         job = _job(self._session, lease)
-        try:
-            return await read(job)
-        except Error as error:
-            if not job or not _features.JOB_VIEWS.is_missing(error):
-                raise
-        return await read({"mine": True})  # A node before 0.5.0 cannot tell jobs apart.
+        request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None, **job)
+        return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
 
     async def prompt(self) -> str:
         """Return the board's namespaces and rules, for the prompt of a model that has `tools`."""

@@ -316,16 +316,15 @@ class AttemptLog:
     def handle(self) -> str:
         return str(self._grant["lease"])
 
-    def report(self, room: int, *, with_data: bool, with_rising: bool, ending: bool = False) -> Report:
+    def report(self, room: int, *, with_data: bool, ending: bool = False) -> Report:
         """Make a report of the unsent output that fits into `room`.
 
         The oldest output goes first, since the board cannot fill a gap later. Without `with_data`, the report only
-        says how much was printed. `with_rising` adds which counts can only rise. `ending` says that the report goes
-        with the request that ends the lease.
+        says how much was printed. `ending` says that the report goes with the request that ends the lease.
         """
         with self._lock:
             totals = self.totals()
-            json = given(progress=self._progress) | totals.json(with_rising=with_rising)
+            json = given(progress=self._progress) | totals.json()
             unsent = self.unsent_bytes if with_data else 0
             offset = self._printed - unsent
             data = self._tail[len(self._tail) - unsent :][:room]

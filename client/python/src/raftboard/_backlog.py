@@ -7,10 +7,9 @@ from dataclasses import KW_ONLY, dataclass
 from itertools import pairwise
 from typing import Any
 
-from ._disk import Attach, Found, find
+from ._disk import Attach, Found, Hidden, find
 from ._patterns import KeyFinder
 from ._records import Object, encode, given, millis
-from ._unseen import Observed
 
 BATCH_ITEMS = 256
 BATCH_NEEDS = 4096
@@ -24,7 +23,7 @@ class Item:
 
     `after` has the keys and patterns of items that must have ended first, in any way. If the item has an `assignee`,
     nobody else can claim it.
-    `attach` has paths of files and directories, or what `upload` has returned.
+    `attach` has paths of files and directories, or what `upload` has returned. `upload` explains `hidden`.
     """
 
     key: str
@@ -36,6 +35,7 @@ class Item:
     after: Sequence[str] = ()
     assignee: str | None = None
     attach: Attach = ()
+    hidden: Hidden = None
 
     def __post_init__(self) -> None:
         _check_list("needs", self.needs)
@@ -60,17 +60,11 @@ class _WithKeys:
 
 
 @dataclass
-class Posted(Observed, _WithKeys):
-    """What `post_all` did. `different` counts the existing items that have another value on the board.
-
-    `restored` counts the existing items that got their input back. A cluster below feature level 3 could lose the
-    input of an item.
-    """
+class Posted(_WithKeys):
+    """What `post_all` did: how many items it has `posted`, and how many were `existing` already."""
 
     posted: int = 0
     existing: int = 0
-    different: int = 0
-    restored: int = 0
 
 
 def item_json(item: Item) -> Object:
@@ -107,7 +101,7 @@ def prepare(items: Iterable[Item]) -> Backlog:
     """Make the bodies of the requests. Each has a hash of the whole list, so the board can resume after a break."""
     items = list(_ordered(items))
     rows = [item_json(item) for item in items]
-    files = {item.key: found for item in items if item.attach and (found := find(item.attach))}
+    files = {item.key: found for item in items if item.attach and (found := find(item.attach, item.hidden))}
     dependents = Counter(need for row in rows for need in prerequisites(row))
     digest = hashlib.sha256()
     starts: list[int] = []  # The index of each request's first row.

@@ -7,7 +7,6 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import NamedTuple
 
-from . import _features
 from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
@@ -37,8 +36,6 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
     board["namespaces"] += await _declared_by_posting(client, backlog, board)
     await client._run.compute(_check_items, client, backlog, board)
-    if not _features.has_item_options(board):
-        await client._run.compute(_refuse_steered, backlog)
     if needs_room:
         await _check_room(client, backlog, board)
 
@@ -88,14 +85,6 @@ def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
                 got=size,
                 limit=limit,
             )
-
-
-def _refuse_steered(backlog: Backlog) -> None:
-    """Refuse the options `after` and `assignee`, on a cluster that is too old for them."""
-    for row in (row for request in backlog.requests for row in request["items"]):
-        if "after" in row or "for" in row:
-            message = f"{row['key']} has an assignee or after entries, which need feature level 3, {NOTHING_POSTED}"
-            raise Error.make("not_active", message, "upgrade the nodes, or post the item without them", key=row["key"])
 
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:

@@ -7,7 +7,9 @@ from typing import Any
 from ._batching import BatchClaim, Ending, check_size, finish_each
 from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
 from ._block import claim_block
-from ._causes import Permanent, StopWork
+from ._causes import StopWork
+from ._claiming import attempt_limit
+from ._disk import Hidden
 from ._errors import Error, LeaseLost, refusal
 from ._job_context import writes_under
 from ._job_stopping import run_until_halted
@@ -16,10 +18,9 @@ from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._queue_names import queue_pattern
 from ._records import Object, Result, millis
-from ._refusals import checked, checked_grant, refused
+from ._refusals import check_granted, refused
 from ._step_ending import outcomes_after_steps
 from ._summary import WorkSummary
-from ._unseen import NoLeases
 from ._work_options import Flag, WorkOptions
 from ._worker import name_some
 
@@ -40,7 +41,7 @@ class BatchCalls(QueueCalls):
         """Like `claim(next=pattern)`, for up to `size` items in one commit.
 
         `wait` waits for the first item only. End the leases with `finish_batch`, or one by one.
-        With `retries_alone`, an item that is past its first attempt comes without others, from feature level 3 on.
+        With `retries_alone`, an item that is past its first attempt comes without others.
         """
         check_size("size", size)
         claim = BatchClaim(
@@ -48,25 +49,26 @@ class BatchCalls(QueueCalls):
             size,
             next=await self._run(queue_pattern(self._session, pattern)),
             ttl_ms=millis(ttl),
-            max_attempts=max_attempts or None,
+            max_attempts=attempt_limit(max_attempts),
             time_limit_ms=millis(time_limit) or None,
             retries_alone=retries_alone or None,
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            # An older node grants one item per request, so the last answer may be a refusal that follows grants.
-            answer = {"outcome": "ok"} if leases else claim.answer
-            with checked_grant(answer, self._raises), writes_under(claim.holds):
-                yield leases or NoLeases(answer)
+            check_granted(claim.answer)
+            with writes_under(claim.holds):
+                yield leases
 
-    async def finish_batch(self, leases: Sequence[ItemGrant], results: Iterable[Any]) -> list[Result]:
+    async def finish_batch(
+        self, leases: Sequence[ItemGrant], results: Iterable[Any], *, hidden: Hidden = None
+    ) -> list[Result]:
         """Complete each lease with the result at its position, in one commit, and return an answer for each.
 
         An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
         StopWork gives it back; the last two use no attempt. If the board refuses one item, the others still count.
         That refusal is raised, with all answers in `json["results"]`. A result that is not JSON raises TypeError or
         ValueError, after the others have been sent. If an `output_dir` cannot be stored, its error is raised at that
-        point too.
+        point too. `hidden` works as in `complete`.
         """
         outcomes = one_for_each(results, len(leases))
         outcomes = await outcomes_after_steps([lease._held for lease in leases], outcomes, self._run)
@@ -81,7 +83,7 @@ class BatchCalls(QueueCalls):
             files: Object = {}
             try:
                 if not isinstance(outcome, BaseException):
-                    files = await store_outputs(lease._held, self._run, {"result": outcome})
+                    files = await store_outputs(lease._held, self._run, {"result": outcome}, hidden=hidden)
             # No result is sent for this item. The board may still consider the lease valid, and would then store the
             # result without its files.
             except LeaseLost as loss:
@@ -91,7 +93,7 @@ class BatchCalls(QueueCalls):
             except (Error, OSError, ValueError) as error:
                 not_stored[lease.key] = error
                 continue
-            park = lease._held.is_hopeless(outcome) if lease._held.is_strict else isinstance(outcome, Permanent)
+            park = lease._held.is_hopeless(outcome)
             try:
                 endings.append(Ending.of(lease._held, outcome, park=park, files=files))
             except (TypeError, ValueError, RecursionError) as error:
@@ -108,12 +110,12 @@ class BatchCalls(QueueCalls):
         for position, row in lost.items():
             rows.insert(position, row)
         unfinished = {lease.key: row for lease, row in zip(leases, rows, strict=True) if row.get("outcome") != "ok"}
-        if unfinished and self._raises:
+        if unfinished:
             problem = unfinished[min(unfinished)] | {"results": rows}
             first = refusal(problem) if "code" in problem else refused(problem)
             first.add_note(f"The board has refused {name_some(unfinished)}. The other results were stored.")
             raise first
-        return [checked({"outcome": row.get("code"), **row}, strict=False) for row in rows]
+        return [Result.parse(row) for row in rows]
 
     async def work_batch(
         self,
@@ -130,9 +132,8 @@ class BatchCalls(QueueCalls):
         stop: Flag | None = None,
         drain_timeout: float | None = None,
         time_limit: float | None = None,
-        back_off_alone: bool = False,
-        ride_out: float | None = None,
         keep_failed: bool = False,
+        hidden: Hidden = None,
         capture_output: bool = False,
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
@@ -152,9 +153,7 @@ class BatchCalls(QueueCalls):
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(leases)
             if not inspect.isawaitable(results):
-                raise StopWork(
-                    "AsyncBoard.work_batch needs an async function: use Board, from connect(), for a plain one"
-                )
+                raise StopWork("AsyncBoard.work_batch needs an async function: use connect() for a plain one")
             with leases[0]._held.attempt_log.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 

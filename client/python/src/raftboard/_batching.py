@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from . import _features
 from ._causes import StopWork, postponement
 from ._claiming import Claim
 from ._engine import now
@@ -102,7 +101,7 @@ def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
     """Send a finish_request, and note which leases it ends.
 
-    The answer is empty if the request is too large or the cluster too old. The caller then ends the leases one by one.
+    The answer is empty if the request is too large. The caller then ends the leases one by one.
     """
     for ending in endings:
         await ending.hold.flush_additions()
@@ -112,7 +111,7 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
         bodies = [(ending.hold.attempt_log, ending.request.body) for ending in endings]
         answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
-        if _features.BATCH_ENDINGS.is_missing(error) or error.code == "too_large":
+        if error.code == "too_large":
             return {}
         raise
     finally:
@@ -141,8 +140,7 @@ async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Objec
 
 async def _finish_alone(ending: Ending) -> Object:
     try:
-        with _features.POSTPONING.required():
-            return await ending.hold.finish(ending.request, ending.how)
+        return await ending.hold.finish(ending.request, ending.how)
     except (Unavailable, RateLimited):
         raise
     except Error as error:
@@ -167,12 +165,7 @@ class SharedRenewals:
             self._round = asyncio.create_task(self._renew(heartbeat))
             # Reading the exception keeps asyncio from logging one that came after every lease had ended.
             self._round.add_done_callback(lambda task: task.cancelled() or task.exception())
-        try:
-            row = (await asyncio.shield(self._round))[handle]
-        except Error as error:
-            if not _features.BATCHES.is_missing(error):
-                raise
-            return await self._session.send(heartbeat)
+        row = (await asyncio.shield(self._round))[handle]
         if "code" in row:
             raise refusal(row)
         return row
@@ -194,14 +187,8 @@ class BatchClaim(Claim):
 
     def __init__(self, session: Session, count: int, **body: object) -> None:
         super().__init__(session, count=count, **body)
-        self._count = count
-        self._old_node = False  # The node grants only one item for each request.
         self._granted_to: str | None = None  # The loop (a session on the board) that got the last grant.
         self._endings: Sequence[Ending] = ()
-
-    async def acquire(self, wait: float = 0) -> None:
-        await super().acquire(wait)
-        await self._fill()
 
     async def again(self) -> None:
         """Claim the next batch once `holds` is empty.
@@ -213,14 +200,6 @@ class BatchClaim(Claim):
         except Error as error:
             if error.code not in ("loop_ended", "not_found"):
                 raise
-        await self._fill()
-
-    async def _fill(self) -> None:
-        """At a node without batches, claim further items one by one until the batch is full."""
-        while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
-            if self.body.get("retries_alone") and self.holds[-1].grant["attempt"] > 1:
-                return  # The last item is a retry, which must run alone.
-            await self._add(post(self.route, **self.body, loop=self._granted_to))
 
     async def finish(self, endings: Sequence[Ending], request: Request) -> None:
         """Send a finish_request. The leases that it does not end stay as they are."""
@@ -251,20 +230,12 @@ class BatchClaim(Claim):
         for grant in answer.get("claims", ()):
             self.holds.append(hold := self._hold(grant, sent))
             hold.send_renewal = renewals.send
-        if "lease" in answer:
-            self.holds.append(self._hold(answer, sent))
 
     async def _finish(self, request: Request) -> Object:
         return await send_endings(self.session, self._endings, request)
 
     async def _claim(self, request: Request) -> Object:
-        try:
-            self.answer = await self.session.send(request)
-        except Error as error:
-            if not _features.BATCHES.is_missing(error):
-                raise
-            self._old_node = True
-            self.answer = await self.session.send(_features.as_single_claim(request))
+        self.answer = await self.session.send(request)
         if self.answer["outcome"] == "ok":
             self._granted_to = self.answer.get("loop")
         return self.answer

@@ -86,17 +86,6 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
         raise
 
 
-def next_call(holds: Sequence[Hold]) -> list[Hold]:
-    """Choose the items for the next call of the function: all that are on their first attempt, or else a single one.
-
-    A retried item runs alone, because it may be the one that makes the function fail. Below feature level 3, the board
-    may add a retried item to a batch of new ones. The worker keeps that item for a later call, because giving it back
-    would send it to the end of the queue.
-    """
-    living = [hold for hold in holds if not hold.loss()]
-    return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
-
-
 def _lacks_result(hold: Hold, outcome: Any) -> bool:
     if hold.ended:
         return hold.ended != "done"
@@ -120,6 +109,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         check_size("size", self.size)
 
     def _new_claim(self, body: Object) -> BatchClaim:
+        # A retried item runs alone, because it may be the one that makes the function fail.
         return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
     async def _acquire(self, claim: Claim) -> None:
@@ -132,7 +122,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         await super()._acquire(claim)
 
     async def _work_through(self, claim: BatchClaim) -> None:
-        while (holds := next_call(claim.holds)) and not self._stopping:
+        while (holds := [hold for hold in claim.holds if not hold.loss()]) and not self._stopping:
             with self._working_on(claim, holds):
                 leases = [AsyncLease(hold.grant, hold, self.client._run) for hold in holds]
                 if ready := await self._fetch_inputs(claim, leases):

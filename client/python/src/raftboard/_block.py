@@ -4,7 +4,6 @@ The manager claims nothing until a `with` statement enters it. So it is a mistak
 to enter it, and the manager reports both.
 """
 
-import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from functools import wraps
@@ -26,8 +25,8 @@ class AsyncBlock(Block, Generic[T]):
     _is_async = True
     _unused = False  # The default for `__del__`, in case wrong arguments end the constructor early.
 
-    def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
-        self._manager, self._name, self._strict = asynccontextmanager(generator)(), name, strict
+    def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str) -> None:
+        self._manager, self._name = asynccontextmanager(generator)(), name
         self._unused = True
 
     def __del__(self) -> None:
@@ -47,35 +46,30 @@ class AsyncBlock(Block, Generic[T]):
         return self._manager(function)
 
     def __bool__(self) -> bool:
-        return self.truth("async with")
+        raise self.untestable("async with")
 
-    def truth(self, statement: str) -> bool:
-        """Report a test of the block's truth. `statement` is "with" or "async with"."""
+    def untestable(self, statement: str) -> TypeError:
+        """Make the error for a test of the block's truth. `statement` is "with" or "async with"."""
         self._unused = False
         call = f"{self._name}(...)"
-        message = f"{call} takes nothing until it is entered: write `{statement} ….{call} as held:`, and test `held`"
-        if self._strict:
-            raise TypeError(message)
-        warnings.warn(message, RuntimeWarning, stacklevel=3)
-        return True
+        return TypeError(
+            f"{call} takes nothing until it is entered: write `{statement} ….{call}:`, and catch raftboard.NotGranted"
+        )
 
 
-def _blocks(generator: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
+def _blocks(generator: Callable[P, AsyncIterator[T]], name: str) -> Callable[P, AsyncBlock[T]]:
     @wraps(generator)
     def make(*args: P.args, **kwargs: P.kwargs) -> AsyncBlock[T]:
-        return AsyncBlock(lambda: generator(*args, **kwargs), name, strict)
+        return AsyncBlock(lambda: generator(*args, **kwargs), name)
 
     return make
 
 
-def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
-    """Like `asynccontextmanager`, but a test of the block's truth raises."""
-    return _blocks(generator, "lock", strict=True)
-
-
 def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
-    """Like `lock_block`, but a test of the block's truth only warns.
+    """Like `asynccontextmanager`, but a test of the block's truth raises."""
+    return _blocks(generator, generator.__name__)
 
-    Older programs may write `if block:` to tell a block from None.
-    """
-    return _blocks(generator, generator.__name__, strict=False)
+
+def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `claim_block`, for a function that users know as `lock`."""
+    return _blocks(generator, "lock")

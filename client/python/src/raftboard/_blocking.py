@@ -4,21 +4,22 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from ._batchworker import BatchJob, BatchWorker, returned_for
 from ._block import AsyncBlock, Block
 from ._board import AsyncBoard
 from ._causes import StopWork
-from ._client import Client
+from ._client import Client, not_constructed
+from ._disk import Hidden
 from ._engine import BlockingRunner, Coro, drive
+from ._guesses import checking_arguments
 from ._job_stopping import JobThreads
 from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
 from ._step_running import Args, run_step
 from ._summary import WorkSummary
-from ._unseen import NoLeases, answer_of
 from ._watch import AsyncWatch
 from ._work_options import Flag, WorkOptions
 from ._worker import Worker
@@ -89,7 +90,7 @@ class _Block(Block, Generic[T, U]):
         drive(self._manager.__aexit__(*exception))
 
     def __bool__(self) -> bool:
-        return self._manager.truth("with")
+        raise self._manager.untestable("with")
 
 
 class Watch(_Iterator[Event]):
@@ -101,20 +102,20 @@ class Watch(_Iterator[Event]):
 
 class _BlockingGrant(Grant):
     def __init__(self, grant: Grant) -> None:
-        super().__init__(answer_of(grant), grant._hold)
+        super().__init__(grant._answer, grant._hold)
         self._async = grant
 
     wait_lost = _call(AsyncLease.wait_lost)
 
 
 class Lock(PathGrant, _BlockingGrant):
-    """A lock on paths, which is renewed in the background. On a strict board it is always true."""
+    """A lock on paths, which is renewed in the background."""
 
     heartbeat = _call(AsyncLock.heartbeat)
 
 
 class Lease(ItemGrant, _BlockingGrant):
-    """A lease that is renewed in the background. On a strict board it is always true."""
+    """A lease that is renewed in the background."""
 
     @overload
     def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
@@ -136,14 +137,14 @@ class Lease(ItemGrant, _BlockingGrant):
 
 
 class PhaseLock(_BlockingGrant):
-    """The lock of a phase, which is renewed in the background. On a strict board it is always true."""
+    """The lock of a phase, which is renewed in the background."""
 
     write = _call(AsyncPhaseLock.write)
     complete = _call(AsyncPhaseLock.complete)
 
 
 def _leases(leases: list[AsyncLease]) -> list[Lease]:
-    return leases if isinstance(leases, NoLeases) else [Lease(lease) for lease in leases]
+    return [Lease(lease) for lease in leases]
 
 
 def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
@@ -153,13 +154,10 @@ def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
 
 
 class Board(Client):
-    """A board. Threads may share one, and it keeps working in a forked child.
+    """A board, which `raftboard.connect()` makes. Threads may share one, and it keeps working in a forked child."""
 
-    Make it with `raftboard.connect()`. That gives a strict board, which is what the methods' documentation describes.
-    A board from this constructor is not strict. It returns a false value instead of raising Refused, and runs the
-    block of a claim or a lock even if that was not granted. Its locks wait only if you pass `wait`. The documentation
-    of `work` says how its workers differ.
-    """
+    def __init__(self, *arguments: object, **options: object) -> None:
+        raise not_constructed("Board", "connect")
 
     @property
     def _async(self) -> AsyncBoard:
@@ -170,6 +168,26 @@ class Board(Client):
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+    # The following methods only explain common mistakes. A type checker must not see them, or it would accept those.
+    if not TYPE_CHECKING:
+
+        def __aenter__(self, *_):
+            raise TypeError("connect() gives a blocking board: write `async with raftboard.connect_async() as board:`")
+
+        __aexit__ = __aenter__
+
+        def __getitem__(self, key, *_):
+            raise TypeError(
+                f"a board is no dict: write `board.get({key!r})`, which returns an entry with a value or None, "
+                f"`board.set({key!r}, value)` or `board.delete_all({key!r})`"
+            )
+
+        __setitem__ = __delitem__ = __contains__ = __getitem__
+        __iter__ = None
+
+        def __await__(self):
+            raise TypeError("connect() gives a blocking board: leave `await` out, or use raftboard.connect_async()")
 
     close = _call(AsyncBoard.close)
     request = _call(AsyncBoard.request)
@@ -278,6 +296,7 @@ class Board(Client):
     directory = _call(AsyncBoard.directory)
     bids = _call(AsyncBoard.bids)
 
+    @checking_arguments
     def work(
         self,
         pattern: str,
@@ -292,9 +311,8 @@ class Board(Client):
         stop: Flag | None = None,
         drain_timeout: float | None = None,
         time_limit: float | None = None,
-        back_off_alone: bool = False,
-        ride_out: float | None = None,
         keep_failed: bool = False,
+        hidden: Hidden = None,
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
@@ -307,9 +325,7 @@ class Board(Client):
             result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
-                raise StopWork(
-                    "Board.work needs a plain function: use AsyncBoard, from connect_async(), for an async one"
-                )
+                raise StopWork("Board.work needs a plain function: use connect_async() for an async one")
             return result
 
         worker = Worker(self._async, pattern, options, call)
@@ -318,6 +334,7 @@ class Board(Client):
 
     work.__doc__ = AsyncBoard.work.__doc__
 
+    @checking_arguments
     def work_batch(
         self,
         pattern: str,
@@ -333,9 +350,8 @@ class Board(Client):
         stop: Flag | None = None,
         drain_timeout: float | None = None,
         time_limit: float | None = None,
-        back_off_alone: bool = False,
-        ride_out: float | None = None,
         keep_failed: bool = False,
+        hidden: Hidden = None,
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
@@ -347,9 +363,7 @@ class Board(Client):
             results = function(tuple(map(Lease, leases)))
             if inspect.iscoroutine(results):
                 results.close()
-                raise StopWork(
-                    "Board.work_batch needs a plain function: use AsyncBoard, from connect_async(), for an async one"
-                )
+                raise StopWork("Board.work_batch needs a plain function: use connect_async() for an async one")
             return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:

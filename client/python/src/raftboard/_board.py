@@ -1,13 +1,15 @@
 """The client for asyncio."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Literal, Self
+from collections.abc import Generator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 from ._agents import AgentCalls
 from ._attachments import AttachmentCalls
 from ._batches import BatchCalls
+from ._client import not_constructed
 from ._deleting import DeleteCalls
 from ._deliberation import DeliberationCalls
+from ._guesses import checking_all_arguments
 from ._inbox import InboxCalls
 from ._keys import KeyCalls
 from ._locks import LockCalls
@@ -26,6 +28,7 @@ from ._wait_calls import JobWaitCalls
 from ._watch import AsyncWatch
 
 
+@checking_all_arguments
 class AsyncBoard(
     KeyCalls,
     DeleteCalls,
@@ -45,12 +48,25 @@ class AsyncBoard(
     LockCalls,
     DeliberationCalls,
 ):
-    """A board for asyncio. Any number of tasks and event loops may share one.
-
-    Make it with `raftboard.connect_async()`. A board from this constructor is not strict, as `Board` explains.
-    """
+    """A board for asyncio, which `raftboard.connect_async()` makes. Tasks and event loops may share one."""
 
     _is_async = True
+
+    def __init__(self, *arguments: object, **options: object) -> None:
+        raise not_constructed("AsyncBoard", "connect_async")
+
+    def __await__(self) -> Generator[None, None, Self]:
+        """Allow `await connect_async()`, which people write because other libraries need it."""
+        yield from ()
+        return self
+
+    # A type checker must not see these methods, or it would accept the mistake that they explain.
+    if not TYPE_CHECKING:
+
+        def __enter__(self, *_):
+            raise TypeError("connect_async() needs `async with`: without asyncio, use raftboard.connect()")
+
+        __exit__ = __enter__
 
     async def __aenter__(self) -> Self:
         return self
@@ -74,7 +90,7 @@ class AsyncBoard(
     ) -> AsyncWatch:
         """Iterate over changes in order, from now on or after a revision or cursor.
 
-        On a strict board, a name without * stands for that key and all keys below it.
+        A name without * stands for that key and all keys below it.
         The watch resumes after a failure without a gap or a repeat, or raises Gone if the board has
         dropped its events. It ends once `timeout` seconds pass without an event.
         """
@@ -102,7 +118,7 @@ class AsyncBoard(
         data = b"" if body is None else encode(dict(body))
         answer = await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))
         is_problem = "outcome" in answer and isinstance(answer.get("status"), int)
-        if is_problem and self._raises:
+        if is_problem:
             # Keep the node's own hint. It speaks of HTTP routes, which suits a caller of this method.
             raise refused(answer, answer.get("hint", ""))
         return answer

@@ -23,7 +23,7 @@ MAX_RETRY_AFTER = 24 * 3600
 FILES_RETRY_AFTER = 30.0
 SUSPENDED_STATUS = 75  # EX_TEMPFAIL
 # If this disk cannot hold an item's files, the item is given back with this delay. The board applies the delay only if
-# the claim did not come from a worker, or if the cluster is below feature level 6.
+# the claim did not come from a worker.
 OTHER_DISK_DELAY = 60.0
 
 

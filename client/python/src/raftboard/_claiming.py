@@ -13,7 +13,6 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 
-from . import _features
 from ._additions import BoardAdditions
 from ._causes import is_clean_exit, is_interruption, is_suspension, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
@@ -44,6 +43,12 @@ FINAL_ANSWERS = (
 
 # With such a `field`, the board passes a worker over although the queue has items, and does not let it wait.
 PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
+NO_ATTEMPT_LIMIT = 2**32 - 1
+
+
+def attempt_limit(max_attempts: int | None) -> int | None:
+    """Convert a caller's `max_attempts`. Its 0 means no limit, whereas the board reads 0 as "use the default"."""
+    return NO_ATTEMPT_LIMIT if max_attempts == 0 else max_attempts
 
 
 class Claim:
@@ -57,7 +62,6 @@ class Claim:
         self.holds: list[Hold] = []
         self.delivered = False  # The user's code has got the leases, so the attempt counts.
         self._refused_release: LeaseLost | None = None
-        self._refused_delay: Error | None = None  # The refusal of a cluster that is too old to postpone an item.
         self._asking: asyncio.Task[None] | None = None  # The latest request that may be granted leases.
         # A request whose outcome is unknown. Repeating it shows what it was granted.
         self._unanswered: Request | None = None
@@ -96,8 +100,6 @@ class Claim:
                 if not (unreachable or isinstance(cause, GeneratorExit)):
                     hurried = loss or (cause and postponement(cause) is None)
                     await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
-                if self._refused_delay:  # The caller would otherwise believe that the item waits.
-                    raise self._refused_delay
         loss = loss or self._refused_release
         if loss:
             raise loss
@@ -146,8 +148,7 @@ class Claim:
     async def _ask(self) -> None:
         while True:
             try:
-                with _features.CLAIM_OPTIONS.required():
-                    return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
+                return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
             except Error as error:
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
                     raise
@@ -211,14 +212,14 @@ class Claim:
             # The key was never posted as an item, and only serves as a lock. Others must not wait for it, so it is
             # released without a delay.
             is_lock = "attempt" in grant and not is_posted(grant)
-            if is_lock or self._refused_delay:
+            if is_lock:
                 return post(f"{path}/release", refund=True)
             return release_for(hold.attempt_log, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         # Only a posted item can be parked, and `is_posted` tells that from the input in the grant. An adopted lease
-        # came as a handle without an input, so a strict client assumes that it is an item.
-        can_park = is_posted(grant) or (hold.adopted and hold.is_strict)
+        # came as a handle without an input, so the client assumes that it is an item.
+        can_park = is_posted(grant) or hold.adopted
         if self.delivered and cause is not None:  # The user's block has raised.
             if hold.is_hopeless(cause) and can_park:
                 reason = failure_reason(hold, cause)
@@ -230,16 +231,7 @@ class Claim:
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         how = "" if hold.loss() else "given_back"
-        try:
-            with _features.POSTPONING.required():
-                await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
-        except Error as error:
-            cannot_postpone = _features.POSTPONING.is_missing(error) and postponement(cause) is not None
-            if not cannot_postpone or self._refused_delay:
-                raise
-            # The cluster is too old for a delay. With `_refused_delay` set, the second try releases without one.
-            self._refused_delay = error
-            await self._end(hold, cause)
+        await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
 
     async def _open_loop(self) -> None:
         self._loop = self._loop or await self._loop_of_slot() or ""
@@ -381,7 +373,7 @@ class AdoptedClaim(Claim):
             return int((await self.session.send(request))["next_stderr"])
         except (Unavailable, RateLimited):
             raise
-        except Error:  # The node is older, or the caller may not read the log.
+        except Error:  # The caller may not read the log.
             return 0
 
 
@@ -406,7 +398,7 @@ class BorrowedClaim(Claim):
         # The worker that started this process sees only an exit status, and would fail the attempt. So if the cause
         # should park or postpone the item, this process ends the lease itself. It does not do so if it has
         # left an output for the worker to store.
-        parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
+        parks = any(hold.is_hopeless(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)

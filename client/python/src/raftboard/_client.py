@@ -2,13 +2,12 @@
 
 import re
 from collections.abc import AsyncIterator, Sequence
-from copy import copy
 from dataclasses import replace
 from typing import Self
 
 from ._access import find_access, read_given
 from ._config import Config, File, default_timeout, setting, stated_name
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._engine import Engine, Runner, engine
 from ._errors import Refused
 from ._guesses import Guiding
@@ -22,10 +21,15 @@ from ._transfer import Progress, Transfer, references
 from ._user_name import system_user
 
 
+def not_constructed(kind: str, function: str) -> TypeError:
+    return TypeError(
+        f"raftboard.{kind} is only a type: write raftboard.{function}(), which takes the same arguments. "
+        "Its board raises raftboard.Refused for a write, claim or lock that is refused"
+    )
+
+
 class Client(Guiding):
     _run = Runner()
-    _strict = False  # Only the constructor reads this. Other code reads `_config.strict`.
-    _returns_refusals = False  # Set in the copy that `_lenient` makes.
 
     def __init__(
         self,
@@ -61,9 +65,9 @@ class Client(Guiding):
         """
         given = read_given(url, token, token_file, cacert, cert, key_file, server_name)
         access = find_access(given, profile, login)
-        # A strict client that has no name takes that of its agent, as a plain HTTP caller would. A subagent does not,
+        # A client that has no name takes that of its agent, as a plain HTTP caller would. A subagent does not,
         # and the agent's name must be a valid name on the board.
-        names_itself = self._strict and not parent_agent and re.fullmatch(r"[a-z][a-z0-9_-]{0,47}", agent)
+        names_itself = not parent_agent and re.fullmatch(r"[a-z][a-z0-9_-]{0,47}", agent)
         default_name = agent if names_itself else system_user()
         self._config = Config(
             **vars(access),
@@ -76,7 +80,6 @@ class Client(Guiding):
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,
             send_logs=send_logs,
-            strict=self._strict,
             is_async=self._is_async,
         )
         self._sessions: dict[Engine, Session] = {}
@@ -101,30 +104,19 @@ class Client(Guiding):
             self._sessions.setdefault(current, Session(self._config, incarnation))
         return self._sessions[current]
 
-    @property
-    def _lenient(self) -> Self:
-        """A copy of this client that returns a refused write instead of raising, so that this package can handle it."""
-        client = copy(self)
-        client._returns_refusals = True
-        return client
-
-    @property
-    def _raises(self) -> bool:
-        return self._config.strict and not self._returns_refusals
-
     async def _send(self, request: Request) -> Object:
         pattern = request.query.get("pattern")
         # As on the command line, a pattern that ends in a slash stands for all keys below it.
-        if self._config.strict and isinstance(pattern, str) and pattern.endswith("/"):
+        if isinstance(pattern, str) and pattern.endswith("/"):
             request = replace(request, query=request.query | {"pattern": f"{pattern}**"})
         return await self._run(self._session.send(request))
 
     async def _write(self, request: Request, hint: str = "") -> Result:
         return self._checked(await self._send(request), hint)
 
-    def _checked(self, answer: Object, hint: str = "", must_raise: bool = False) -> Result:
+    def _checked(self, answer: Object, hint: str = "") -> Result:
         try:
-            return checked(answer, self._raises or must_raise, hint)
+            return checked(answer, hint)
         except Refused as error:
             error.hint = error.json["hint"] = self._for_caller(error.hint)
             raise
@@ -132,8 +124,8 @@ class Client(Guiding):
     def _for_caller(self, hint: str) -> str:
         return for_caller(hint, self._config.is_async)
 
-    async def _attach(self, attach: Attach, progress: Progress | None) -> list[Object]:
-        return references(await Transfer(self._session, self._run, progress).attach(attach))
+    async def _attach(self, attach: Attach, hidden: Hidden, progress: Progress | None) -> list[Object]:
+        return references(await Transfer(self._session, self._run, progress).attach(attach, hidden))
 
     async def _rows(
         self, request: Request, name: str, link: str = "next", parameter: str = "after"

@@ -52,7 +52,6 @@ class Config(Access):
     incarnation: str
     timeout: float
     send_logs: bool = True
-    strict: bool = False  # The client comes from `connect` or `connect_async`.
     is_async: bool = False  # The client is for asyncio, so the code in its hints needs `await`.
 
     def __post_init__(self) -> None:

@@ -15,8 +15,8 @@ class DeleteCalls(Client):
         """Delete the keys that `keys(pattern)` lists, each under its own rules, and return their number.
 
         A key stays if it changes after it was listed, or if you may not delete it. The call then deletes the others,
-        and raises Refused, even on a board that is not strict. The error's `json` has the number of keys that were
-        `deleted`. Under `spared` it maps each key that stays to the reason.
+        and raises Refused. The error's `json` has the number of keys that were `deleted`.
+        Under `spared` it maps each key that stays to the reason.
         """
         if not pattern:  # A node lists all keys for an empty pattern.
             raise ValueError("delete_all needs a key, or a pattern such as 'cache/**'")

@@ -7,10 +7,11 @@ import stat
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from io import BufferedReader
 from itertools import islice
 from pathlib import Path, PurePosixPath
+from typing import Literal, NamedTuple
 
 from ._config import File
 from ._disk_names import NameSet
@@ -24,7 +25,27 @@ NEEDS_DIR = "needs"
 COMPLETION = ".raftboard-completion"  # As in internal/worker/attachfile.
 _NOT_IN_NAMES = re.compile(r"[\x00-\x1f\x7f-\x9f\\\ud800-\udfff]")
 
+_LITTER = re.compile(r"\.DS_Store|\._.*|\.localized|Thumbs\.db|desktop\.ini", re.IGNORECASE | re.DOTALL)
+_NAMES_SHOWN = 5
+
 Attach = Sequence[File | Attachment]
+Hidden = Literal["include", "skip"] | None  # What happens to hidden files below a directory. None refuses them.
+
+
+class HiddenFiles(ValueError):
+    """A directory has hidden files, and the caller has not said what to do with them."""
+
+
+class Outputs(NamedTuple):
+    """A job's output directory."""
+
+    path: Path
+    hidden: Hidden
+
+
+def check_hidden(hidden: object) -> None:
+    if hidden not in (None, "include", "skip"):
+        raise ValueError(f'hidden is {hidden!r}: write hidden="include" or hidden="skip"')
 
 
 @dataclass(frozen=True)
@@ -74,7 +95,7 @@ def _is_program(path: str, status: os.stat_result) -> bool:
     return bool(status.st_mode & stat.S_IXUSR)
 
 
-def find(attach: Attach, outputs: Path | None = None) -> Found:
+def find(attach: Attach, hidden: Hidden, outputs: Outputs | None = None) -> Found:
     """List the files to attach, each with its name.
 
     A file gets its base name. The files in a directory get names that begin with the directory's name. The files in
@@ -83,22 +104,22 @@ def find(attach: Attach, outputs: Path | None = None) -> Found:
     """
     if isinstance(attach, str | bytes | os.PathLike):
         raise TypeError(f"the files to attach are a list: write [{attach!r}]")
-
-    walked = _apart({os.path.abspath(given): _files_of(given) for given in attach if not isinstance(given, Attachment)})
+    check_hidden(hidden)
+    paths = [given for given in attach if not isinstance(given, Attachment)]
+    walked = _apart({os.path.abspath(given): _files_of(given, hidden) for given in paths})
 
     def each() -> Iterator[LocalFile | Attachment]:
-        if outputs and os.path.lexists(outputs):  # A job may remove it.
-            yield from _walk(os.path.realpath(outputs), "", outputs.lstat())
+        if outputs and os.path.lexists(outputs.path):  # A job may remove it.
+            yield from _Walk(outputs.hidden).files(outputs.path, "", outputs.path.lstat())
         for given in attach:
             yield from [given] if isinstance(given, Attachment) else walked[os.path.abspath(given)]
 
     return _checked(each())
 
 
-def _files_of(given: File) -> list[LocalFile]:
-    files = _walk(os.path.realpath(given), os.path.basename(os.path.abspath(given)), os.stat(given))
-    if not (found := list(islice(files, MAX_FILES + 1))):
-        raise ValueError(f"the directory {os.fspath(given)!r} has no files: leave it out")
+def _files_of(given: File, hidden: Hidden) -> list[LocalFile]:
+    if not (found := _Walk(hidden).files(given, os.path.basename(os.path.abspath(given)), os.stat(given))):
+        raise ValueError(f"the directory {os.fspath(given)!r} has no files to attach: leave it out")
     return found
 
 
@@ -114,29 +135,68 @@ def _apart(walked: dict[str, list[LocalFile]]) -> dict[str, list[LocalFile]]:
     return walked
 
 
-def _walk(path: str, name: str, status: os.stat_result, above: tuple[str, ...] = ()) -> Iterator[LocalFile]:
-    """Yield the regular files at or below a path.
+@dataclass
+class _Walk:
+    """Lists one file, or the files below one directory.
 
-    `above` has the real paths of the directories that lead to it. If a link's target is swapped after this check,
-    LocalFile notices that when it reads.
+    Hidden files, such as .env and .git/config, often hold secrets. So they travel only if the caller asks for them.
     """
-    if above and stat.S_ISLNK(status.st_mode):
-        path = os.path.realpath(path)
-        if not (os.path.exists(path) and Path(path).is_relative_to(above[0])) or path in above:
-            problem = "is a link that leads out of the directory, to nothing, or in a circle"
-            raise ValueError(f"{name!r} {problem}: remove it, or put a copy in its place")
-        status = os.lstat(path)
-    if _is_directory(status):
-        for child in sorted(os.listdir(path)):
-            below = os.path.join(path, child)
-            # At the top of an output directory, where `name` is empty, the file COMPLETION is skipped.
-            # It is a note to the worker, and not an output.
-            if name or child != COMPLETION:
-                yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below), (*above, path))
-    elif stat.S_ISREG(status.st_mode):
-        yield LocalFile(name, path, status.st_size, _state(status), _is_program(path, status))
-    else:
-        raise ValueError(f"{path!r} is a link or a special file: remove it, or put a copy in its place")
+
+    hidden: Hidden
+    _left_out: list[str] = field(default_factory=list)  # The names of hidden files and directories.
+
+    def files(self, top: File, name: str, status: os.stat_result) -> list[LocalFile]:
+        """Return the files, with `name` in place of `top`. That name is empty for a job's output directory."""
+        found = list(islice(self._walk(os.path.realpath(top), name, status, ()), MAX_FILES + 1))
+        if self._left_out and not self.hidden:
+            more = len(self._left_out) - _NAMES_SHOWN
+            names = ", ".join(self._left_out[:_NAMES_SHOWN]) + (f" and {more} more" if more > 0 else "")
+            where, then = ("", "") if name else (" to work or complete", ", and retry the item")
+            raise HiddenFiles(
+                f"nothing was sent, because {repr(os.fspath(top)) if name else 'output_dir'} has hidden files: "
+                f'pass hidden="include" or hidden="skip"{where}{then}. They are {names}'
+            )
+        return found
+
+    def _walk(self, path: str, name: str, status: os.stat_result, above: tuple[str, ...]) -> Iterator[LocalFile]:
+        """Yield the regular files at or below a path.
+
+        `above` has the real paths of the directories that lead to it. If a link's target is swapped after this check,
+        LocalFile notices that when it reads.
+        """
+        if above and self._leaves_out(path, name, above[0]):
+            return
+        if above and stat.S_ISLNK(status.st_mode):
+            path = os.path.realpath(path)
+            if not (os.path.exists(path) and Path(path).is_relative_to(above[0])) or path in above:
+                problem = "is a link that leads out of the directory, to nothing, or in a circle"
+                raise ValueError(f"{name!r} {problem}: remove it, or put a copy in its place")
+            if self._leaves_out(path, name, above[0]):  # A link must not publish a hidden file under another name.
+                return
+            status = os.lstat(path)
+        if _is_directory(status):
+            for child in sorted(os.listdir(path)):
+                below = os.path.join(path, child)
+                # At the top of an output directory, the file COMPLETION is a note to the worker, and not an output.
+                is_note = not name and child == COMPLETION
+                if not (is_note or _LITTER.fullmatch(child)):
+                    yield from self._walk(below, f"{name}/{child}" if name else child, os.lstat(below), (*above, path))
+        elif stat.S_ISREG(status.st_mode):
+            yield LocalFile(name, path, status.st_size, _state(status), _is_program(path, status))
+        else:
+            raise ValueError(f"{path!r} is a link or a special file: remove it, or put a copy in its place")
+
+    def _leaves_out(self, path: str, name: str, top: str) -> bool:
+        if self.hidden == "include" or not any(part.startswith(".") for part in Path(path).relative_to(top).parts):
+            return False
+        self._left_out.append(name)
+        return True
+
+
+def has_files(directory: Path) -> bool:
+    """Whether an output directory has anything that a result would get, or would be refused for."""
+    names = (name for _, _, names in os.walk(directory) for name in names)
+    return any(name != COMPLETION and not _LITTER.fullmatch(name) for name in names)
 
 
 def _checked(files: Iterator[LocalFile | Attachment]) -> Found:

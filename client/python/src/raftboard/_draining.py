@@ -1,4 +1,4 @@
-"""Makes SIGTERM and Ctrl-C drain the workers of strict boards: they finish their jobs, and claim no more.
+"""Makes SIGTERM and Ctrl-C drain workers: they finish their jobs, and claim no more.
 
 A second signal has its usual effect.
 """

@@ -5,13 +5,11 @@ from collections.abc import Awaitable, Callable
 from typing import Protocol
 from weakref import WeakSet
 
-from . import _features
-from ._engine import log, now
+from ._engine import log
 from ._errors import Error
 from ._records import Object
 
 ASK_EVERY = 1.0
-ASK_OLD_NODE_AFTER = 60.0  # A node that lacks the query is asked again after so long, in case it was upgraded.
 LEASES_PER_REQUEST = 4096
 
 
@@ -34,7 +32,6 @@ class EndedLeases:
         self._ask = ask
         self._holds: WeakSet[Watched] = WeakSet()
         self._task: asyncio.Task[None] | None = None
-        self._quiet_until = 0.0
 
     def watch(self, hold: Watched) -> None:
         self._holds.add(hold)
@@ -48,8 +45,7 @@ class EndedLeases:
             if not held:
                 return
             for start in range(0, len(held), LEASES_PER_REQUEST):
-                if now() >= self._quiet_until:
-                    await self._check(held[start : start + LEASES_PER_REQUEST])
+                await self._check(held[start : start + LEASES_PER_REQUEST])
 
     async def _check(self, held: list[Watched]) -> None:
         holds: dict[str, list[Watched]] = {}
@@ -59,9 +55,7 @@ class EndedLeases:
             for row in (await self._ask(list(holds)))["ended"]:
                 for hold in holds[row["lease"]]:
                     await hold.notice(row)
-        # Other errors are ignored here, because the leases' renewals report an outage or a refused credential.
-        except Error as error:
-            if _features.ENDED_LEASES.is_missing(error):
-                self._quiet_until = now() + ASK_OLD_NODE_AFTER
+        except Error:  # The leases' renewals report an outage or a refused credential.
+            pass
         except Exception:
             log.exception("looking for cancelled items failed unexpectedly, and is tried again")

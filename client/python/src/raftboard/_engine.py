@@ -262,4 +262,4 @@ def drive(work: Coro[T]) -> T:
     except StopIteration as end:
         return cast(T, end.value)
     work.close()
-    raise TypeError("Board cannot wait for a coroutine: use AsyncBoard")
+    raise TypeError("Board cannot wait for a coroutine: use connect_async()")

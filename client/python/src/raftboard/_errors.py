@@ -28,7 +28,7 @@ class Error(Exception):
 
 
 class Refused(Error):
-    """A strict board raises this for an outcome other than "ok", which is then the `code`."""
+    """The outcome was not "ok". The `code` says what it was."""
 
     @property
     def result(self) -> Result:

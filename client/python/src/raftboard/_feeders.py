@@ -5,9 +5,7 @@ A *feeder* is an unfinished item whose completion will make a trigger post to th
 
 from collections.abc import Awaitable, Callable
 
-from . import _features
 from ._engine import log
-from ._errors import Error
 from ._records import Object
 from ._request import Request, get
 from ._rules import Queue
@@ -19,19 +17,12 @@ class TriggerWait:
     def __init__(self, pattern: str) -> None:
         self._pattern = pattern
         # Only the feeders that were posted before the first count are awaited. This is the position in the order of
-        # posting at which that count was made. It is 0 until the first answer, and None if the node is too old to know
-        # feeders.
-        self._posted_before: int | None = 0
+        # posting at which that count was made. It is 0 until the first answer.
+        self._posted_before = 0
         self._said_owed = self._said_feeders = False
 
     async def count(self, send: Callable[[Request], Awaitable[Object]]) -> Queue:
-        try:
-            queue = Queue.parse(await send(get("queue", pattern=self._pattern, feeders=self._posted_before)))
-        except Error as error:
-            if self._posted_before is None or not _features.FEEDERS.is_missing(error):
-                raise
-            self._posted_before = None
-            return await self.count(send)
+        queue = Queue.parse(await send(get("queue", pattern=self._pattern, feeders=self._posted_before)))
         self._posted_before = queue.feeders.get("posted_before", self._posted_before)
         return queue
 

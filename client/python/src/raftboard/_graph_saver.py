@@ -8,21 +8,20 @@ In a stored record, the member "about" says what the record belongs to, and "dat
 import copy
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import partial, wraps
+from functools import wraps
 from typing import Any, Concatenate, ParamSpec, Self
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import WRITES_IDX_MAP, BaseCheckpointSaver, CheckpointTuple, get_checkpoint_metadata
 from langgraph.constants import START
-from langgraph.errors import GraphRecursionError
 from langgraph.types import Command
 
 from . import AsyncBoard, Board
-from ._engine import BlockingRunner, Coro, Runner, T, drive, log
+from ._engine import BlockingRunner, Coro, Runner, T, drive
 from ._graph_inputs import fingerprint
 from ._graph_records import Memory, digest, retried
-from ._graph_schemas import classes_for
+from ._graph_schemas import KnownGraphs
 from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
 from ._graph_threads import Thread, checkpoints, position, position_of
 from ._graph_values import Values
@@ -64,36 +63,34 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     def __init__(self, board: Board | AsyncBoard, *, prefix: str | None = None, types: Iterable[type] = ()) -> None:
         self._board = board
         self._prefix = None if prefix is None else checked_prefix(prefix)
-        self._strict = board._session.config.strict
-        self._values = Values(types, partial(classes_for, self), self._strict)
+        self._graphs = KnownGraphs()
+        self._values = Values(types, self._graphs.classes)
         self._memory = Memory()
         self._run = Runner()
-        self._warned_of = set[tuple[str, str]]()
         super().__init__(serde=self._values.serde)
 
     def with_allowlist(self, extra_allowlist: object) -> Self:
-        """Make no copy, because the saver finds the classes of a schema through the graphs that refer to it."""
+        """Make no copy, because the saver finds the classes of a schema itself."""
         return self
 
     def run(self, thread_id: str, graph: Any, input: Any, config: RunnableConfig | None = None, **options: Any) -> Any:
         """Invoke a graph, or resume it if the thread has begun. Each checkpoint is stored before the next node runs.
 
         Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
-        A new input needs a new thread. With the same thread, a board from `connect` raises ValueError, and others warn.
-        If a later attempt at an item resumes one of the item's threads with another input, every board only warns.
+        A new input needs a new thread. With the same thread this raises ValueError, unless an earlier attempt at the
+        item began that thread. Then it warns and resumes, as a step does whose arguments have changed.
         """
-        with self._explaining_recursion_limit():
-            return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
+        return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
 
     async def arun(self, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Any:
         """Like `run`, for asyncio."""
-        with self._explaining_recursion_limit():
-            return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
+        return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
 
     async def aprepare(self, /, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Object:
         """Return the arguments that `run` gives to `invoke`, for use with `stream`."""
         if getattr(graph.checkpointer, "_memory", None) is not self._memory:  # LangGraph may have copied the saver.
             raise ValueError("the graph does not use this saver: build it with compile(checkpointer=saver)")
+        self._graphs.add(graph)
         for each in graph, *dict(graph.get_subgraphs(recurse=True)).values():
             if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
                 raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
@@ -167,6 +164,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             found = await self._newest(thread.folder_of(about["namespace"], about["id"]), 1)
             return await self._load(thread, found[0], {}) if found else None
 
+        self._graphs.add_callers()
         about, place = _about(config), self._place()
         # "__pregel_runtime" shows that a graph is running, and that this is no mere look at its state.
         if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
@@ -183,6 +181,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     async def alist(
         self, config: RunnableConfig | None, *, filter: Any = None, before: Any = None, limit: int | None = None
     ) -> AsyncIterator[CheckpointTuple]:
+        self._graphs.add_callers()
         where = (config or {}).get("configurable", {})
         only = where.get("checkpoint_id")
         bound = before and before["configurable"].get("checkpoint_id")
@@ -268,7 +267,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             return self._values.dump(value)
 
     def _check(self, values: Iterable[tuple[str, Any]], place: Keys | Steps, *, is_state: bool) -> None:
-        """Refuse values that a resumed graph would get changed, or warn of them."""
+        """Refuse values that a resumed graph would get changed."""
         with self._parking(place):
             for channel, value in list(values):
                 for loss in self._values.losses(value, f"state[{channel!r}]"):
@@ -276,19 +275,14 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                     if loss.is_tuple_as_list and is_update:  # A reducer takes ("user", "hi") as a list too.
                         continue
                     advice = "use a list" if loss.is_tuple_as_list else loss.advice or _STATE_ADVICE
-                    message = f"a checkpoint does not survive as JSON: {loss}: {advice}"
-                    if self._strict and not loss.is_tuple_as_list:
-                        raise TypeError(message)
-                    if (channel, loss.problem) not in self._warned_of:
-                        self._warned_of.add((channel, loss.problem))
-                        _warn(place, message)
+                    raise TypeError(f"a checkpoint does not survive as JSON: {loss}: {advice}")
 
     def _fingerprint(self, input: Any) -> str:
         with self._parking(self._place()):
             return fingerprint(self._values.dump_as_langgraph(input))
 
     async def _last_input(self, thread_id: str) -> str | None:
-        """Search the history of a thread that has no fingerprint, because `invoke` or release 0.5.0 ran it."""
+        """Search the history of a thread that has no fingerprint, because `invoke` ran it."""
         thread = self._thread(thread_id)
         for rows in await self._newest(thread.folder_of("", None), None):
             if found := await self._load(thread, rows, {"source": "input"}):
@@ -306,10 +300,11 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             f"the thread {thread_id!r} began with {earlier}, so this input is not used: give each input its own "
             "thread id, pass None to resume the thread, or call graph.invoke to add a turn to it"
         )
-        if self._strict and is_known and not is_new_attempt:
+        if not is_new_attempt:
             with self._parking(self._place()):
                 raise ValueError(message)
-        _warn(self._place(), message)
+        if isinstance(place := self._place(), Steps):
+            place.hold.warn(message)
 
     @contextmanager
     def _parking(self, place: Keys | Steps) -> Iterator[None]:
@@ -319,17 +314,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         except (TypeError, ValueError) as error:
             if isinstance(place, Steps):
                 place.hold.unfit_values.append(error)
-            elif self._strict and (hold := current_hold(place.session.config.board, place.session.incarnation)):
+            elif hold := current_hold(place.session.config.board, place.session.incarnation):
                 hold.unfit_values.append(error)
-            raise
-
-    @contextmanager
-    def _explaining_recursion_limit(self) -> Iterator[None]:
-        try:
-            yield
-        except GraphRecursionError:
-            if isinstance(place := self._place(), Steps) and not place.hold.is_strict:
-                place.hold.warn("each attempt renews the recursion limit: use raftboard.connect() to park such an item")
             raise
 
     def _place(self, hold: Hold | None = None) -> Keys | Steps:
@@ -381,13 +367,6 @@ def _is_selected(at: str, only: str | None, before: str | None) -> bool:
     if only and at != position(only):
         return False
     return not before or at > position(before)
-
-
-def _warn(place: Keys | Steps, message: str) -> None:
-    if isinstance(place, Steps):
-        place.hold.warn(message)
-    else:
-        log.warning("%s", message)
 
 
 def _about(config: RunnableConfig) -> Object:

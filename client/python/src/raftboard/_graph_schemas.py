@@ -1,31 +1,49 @@
 """Finds the classes that a graph's schemas name. They come from the program, and never from a stored checkpoint."""
 
-import gc
 import sys
-from collections.abc import Iterator, Mapping
+import threading
+import traceback
+from collections.abc import Iterator
 from dataclasses import is_dataclass
 from enum import Enum
 from typing import Any, get_args, get_origin, get_type_hints
+from weakref import WeakSet
 
 from langgraph.pregel import Pregel
 
 from ._differences import is_secret
 
-_GRAPH_ATTRIBUTES = {"nodes", "channels", "input_channels", "trigger_to_nodes"}
+
+class KnownGraphs:
+    """The graphs that have used one saver. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self._graphs: WeakSet[Any] = WeakSet()
+        self._lock = threading.Lock()
+
+    def add(self, graph: object) -> None:
+        if isinstance(graph, Pregel):
+            with self._lock:
+                self._graphs.add(graph)
+
+    def add_callers(self) -> None:
+        """Add the graphs whose methods have led to this call.
+
+        LangGraph does not tell a saver which graph it serves. But each method of a graph that uses checkpoints begins
+        by reading one, and does so from its own thread and task.
+        """
+        for frame, _ in traceback.walk_stack(sys._getframe()):
+            if frame.f_globals.get("__name__") == Pregel.__module__:
+                self.add(frame.f_locals.get("self"))
+
+    def classes(self) -> set[type]:
+        """Return the classes in the graphs' schemas."""
+        with self._lock:
+            graphs = list(self._graphs)
+        return _classes_in([hint for graph in graphs for hint in _hints_of_graph(graph)])
 
 
-def classes_for(saver: object) -> set[type]:
-    """Return the classes in the schemas of the graphs that use this saver.
-
-    LangGraph does not tell a saver which graph calls it, so this looks for the graphs that refer to the saver.
-
-    That takes a pass over the heap, so call it only when a state holds a class that is not known yet.
-    """
-    hints: list[Any] = []
-    for referrer in gc.get_referrers(saver):
-        graph = vars(referrer) if issubclass(type(referrer), Pregel) else referrer  # It may be the graph's __dict__.
-        if type(graph) is dict and graph.get("checkpointer") is saver and graph.keys() >= _GRAPH_ATTRIBUTES:
-            hints += _hints_of_graph(graph)
+def _classes_in(hints: list[Any]) -> set[type]:
     seen: dict[int, Any] = {}  # A hint need not be hashable.
     while hints:
         if id(hint := hints.pop()) not in seen:
@@ -34,14 +52,14 @@ def classes_for(saver: object) -> set[type]:
     return {hint for hint in seen.values() if _is_data_class(hint) and _can_be_found(hint)}
 
 
-def _hints_of_graph(graph: Mapping[str, Any]) -> Iterator[Any]:
-    yield from getattr(graph.get("builder"), "schemas", ())
-    for channel in graph["channels"].values():
+def _hints_of_graph(graph: Any) -> Iterator[Any]:
+    yield from getattr(getattr(graph, "builder", None), "schemas", ())
+    for channel in graph.channels.values():
         yield getattr(channel, "ValueType", None)
-    for node in graph["nodes"].values():
+    for node in graph.nodes.values():
         for subgraph in node.subgraphs:
             if isinstance(subgraph, Pregel):
-                yield from _hints_of_graph(vars(subgraph))
+                yield from _hints_of_graph(subgraph)
 
 
 def _hints_inside(hint: Any) -> list[Any]:

@@ -33,7 +33,7 @@ _unpack = partial(ormsgpack.unpackb, ext_hook=_Extension, option=ormsgpack.OPT_N
 
 
 class Values:
-    def __init__(self, types: Iterable[type], schema_classes: Callable[[], Iterable[type]], strict: bool) -> None:
+    def __init__(self, types: Iterable[type], schema_classes: Callable[[], Iterable[type]]) -> None:
         # This import comes late because the LangGraph store, unlike the saver, also works with versions that lack it.
         try:
             from langgraph.checkpoint.serde._msgpack import SAFE_MSGPACK_METHODS, SAFE_MSGPACK_TYPES
@@ -41,18 +41,12 @@ class Values:
             raise ImportError("RaftboardSaver needs langgraph-checkpoint 4.0.1 or later: upgrade it") from error
         self._allowed = SAFE_MSGPACK_TYPES | SAFE_MSGPACK_METHODS
         self._schema_classes = schema_classes
-        self._strict = strict
         self._allowing = threading.Lock()
         self._allow([tuple, *types])
 
     def dump(self, value: Any) -> Any:
-        """Turn a value into JSON.
-
-        Only a strict client adds the details that LangGraph's form leaves out. Other clients keep to that form, so
-        that workers of release 0.5.0 can read what they store.
-        """
-        tree = self.dump_as_langgraph(value)
-        return self._exact(value, tree) if self._strict else tree
+        """Turn a value into JSON, with the details that LangGraph's own form leaves out."""
+        return self._exact(value, self.dump_as_langgraph(value))
 
     def dump_as_langgraph(self, value: Any) -> Any:
         # The value is wrapped in a list, because LangGraph always turns a list into msgpack.

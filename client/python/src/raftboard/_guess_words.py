@@ -5,7 +5,7 @@ tests run the code in backticks, so it may use only the usual placeholders, such
 """
 
 _READ = "write `entry.value if (entry := board.get(key)) else default`, because get returns None for a missing key"
-_WRITE = "`board.set(key, value)` creates a key, and `board.mutate(key, lambda old: value)` also replaces one"
+_WRITE = "`board.set(key, value)` creates a key, and `board.mutate(key, lambda old: value, default=None)` replaces too"
 _POST = "`board.post_to(queue, value)` adds an item to a queue, and returns its key"
 _CALL = "`board.post_and_wait(queue, value)` posts an item and returns its result, and `board.result(key)` only waits"
 _EXPIRY = (
@@ -69,7 +69,7 @@ ATTRIBUTES = {
         "failures failed parked": (
             "write `[(item.key, item.status, item.reason) for item in board.results(queue, unfinished=True)]`"
         ),
-        "unpark requeue": "write `board.retry(key)`",
+        "unpark reopen requeue": "write `board.retry(key)`",
         "revoke": "write `board.cancel(key)`",
         "publish emit xadd sadd": "`board.append(key, value)` adds a value to a key, and board.watch receives it",
         "subscribe psubscribe pubsub listen on xread watch_prefix add_watch_callback": (
@@ -199,6 +199,10 @@ KEYWORDS = {
             "with `with board.claim(queue) as lease: lease.complete(value)`, and read lease.input in that block"
         ),
     },
+    "work work_batch": {
+        "ride_out back_off_alone": "pass retry_for=1800 to keep trying through an outage of 30 minutes, or leave it out"
+    },
+    "post_all": {"attach hidden": "pass it to each raftboard.Item"},
     "search": {"prefix": "use pattern= instead; each hit has .ref, .key, .author and .snippet"},
     "fail": {
         "retry requeue retryable permanent fatal final": "pass park=True for an item that must not be tried again"
@@ -228,6 +232,6 @@ KEYWORDS = {
         "tags tag labels confidence metadata meta": "a record has no tags or scores, so put them into its value",
         "attachments attachment files file": "use attach= instead",
         "text raw": "leave it out, because a str is stored and read as it is",
-        "strict": "leave it out, because this board is strict",
+        "strict": "leave it out, because every refusal raises",
     },
 }

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
 from difflib import get_close_matches
 from functools import wraps
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 
 from ._engine import Coro, T
 from ._guess_words import ATTRIBUTES, EVERYDAY_CALLS, KEYWORDS, SYNONYMS
@@ -13,6 +13,7 @@ from ._snippets import for_caller
 
 P = ParamSpec("P")
 C = TypeVar("C", bound=type)
+F = TypeVar("F", bound=Callable[..., Any])
 
 MAX_LISTED = 40
 _DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_timeout"))
@@ -82,7 +83,7 @@ def check_arguments(
     method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
 ) -> None:
     _check_signature(method, signature, args, options, is_async)
-    _check_durations(method, signature.parameters, options)
+    _check_durations(signature.parameters, options)
 
 
 def _check_signature(
@@ -103,21 +104,19 @@ def _check_signature(
         raise TypeError(f"{problem}: {for_caller('; '.join(advice), is_async)}") from None
 
 
-def _check_durations(method: str, parameters: Mapping[str, inspect.Parameter], options: Mapping[str, Any]) -> None:
+def _check_durations(parameters: Mapping[str, inspect.Parameter], options: Mapping[str, Any]) -> None:
     for name in _DURATIONS.intersection(options, parameters):
         lacks_number = options[name] is None and parameters[name].default is not None
         if isinstance(options[name], timedelta):
             raise TypeError(f"{name} is a number of seconds: write {name}={options[name].total_seconds():.12g}")
         if lacks_number or isinstance(options[name], str):
-            endless = ", or wait=float('inf') to wait without end" if (method, name) == ("lock", "wait") else ""
-            raise TypeError(f"{name} is a number of seconds: write {name}=30{endless}")
+            raise TypeError(f"{name} is a number of seconds: write {name}=30")
 
 
 def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
     """Add advice to the TypeError of a lease's method.
 
-    Unlike `check_arguments`, it refuses only calls that Python would refuse anyway. A lease may come from a board that
-    is not strict, which must accept the other calls.
+    Unlike `check_arguments`, it leaves durations alone, because a lease also takes a timedelta for them.
     """
     signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
 
@@ -133,23 +132,23 @@ def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
     return call
 
 
-def checking_arguments(cls: C) -> C:
-    """Put `check_arguments` before each public method that a class inherits."""
+def checking_all_arguments(cls: C) -> C:
+    """Apply `checking_arguments` to each public method of a class, including those that it inherits."""
     for name, method in inspect.getmembers(cls, inspect.isfunction):
         if not name.startswith("_"):
-            setattr(cls, name, _checking(cls, name, method))
+            setattr(cls, name, checking_arguments(method))
     return cls
 
 
-def _checking(cls: Any, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
+def checking_arguments(method: F) -> F:
+    """Put `check_arguments` before a board's method."""
     signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
 
-    def call(self: Guiding, /, *args: Any, **options: Any) -> Any:
-        check_arguments(name, signature, args, options, self._is_async)
-        # The method is looked up on each call, because a program's tests may patch it in the base class.
-        return getattr(super(cls, self), name)(*args, **options)
+    def call(board: Any, /, *args: Any, **options: Any) -> Any:
+        check_arguments(method.__name__, signature, args, options, board._config.is_async)
+        return method(board, *args, **options)
 
-    async def call_async(self: Guiding, /, *args: Any, **options: Any) -> Any:
-        return await call(self, *args, **options)
+    async def call_async(board: Any, /, *args: Any, **options: Any) -> Any:
+        return await call(board, *args, **options)
 
-    return wraps(method)(call_async if inspect.iscoroutinefunction(method) else call)
+    return cast(F, wraps(method)(call_async if inspect.iscoroutinefunction(method) else call))

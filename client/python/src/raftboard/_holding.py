@@ -10,18 +10,18 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from . import _features
 from ._additions import BoardAdditions
 from ._attempt_log import AttemptLog
 from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
-from ._config import setting
-from ._engine import log, now
+from ._engine import in_thread, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
+from ._kept import KeptOutput
 from ._last_reports import send_with_reports
-from ._postponing import NOT_PAUSED, plainer_release
+from ._postponing import without_rejected_reason
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
 from ._session import Session
@@ -34,7 +34,6 @@ REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 # These map an operation of a txn, and a cause that the board records, to the value of `Hold.ended`.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
-NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 would keep the limit that the lease has.
 Cause = TypeVar("Cause", bound=BaseException | None)
 
 
@@ -52,7 +51,6 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    # These members belong to feature level 6.
     details = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **details)
 
@@ -158,12 +156,6 @@ class Hold:
         return is_posted(self.grant)
 
     @property
-    def is_strict(self) -> bool:
-        """Whether the client is strict, or the `raftboard work --strict` that lent it this lease."""
-        is_inherited = setting(None, "LEASE") == self.grant["lease"]
-        return self.session.config.strict or (is_inherited and setting(None, "STRICT") == "1")
-
-    @property
     def depth(self) -> int:
         return int(self.grant.get("depth", 0))
 
@@ -177,12 +169,9 @@ class Hold:
 
         `shared` says that the error has ended a whole batch, so that another item may be to blame.
         """
-        is_final = isinstance(cause, Permanent) or self.is_runaway(cause)
+        # A graph that has hit its recursion limit would start that count anew in each further attempt.
+        is_final = isinstance(cause, Permanent) or is_recursion_limit(cause)
         return (is_final and not shared) or self.is_unfit(cause)
-
-    def is_runaway(self, cause: object) -> bool:
-        """Whether a LangGraph graph has hit its recursion limit. Each further attempt would start that count anew."""
-        return is_recursion_limit(cause) and self.is_strict
 
     def is_unfit(self, cause: object) -> bool:
         """Whether the cause is that something which this attempt has made can never be stored."""
@@ -231,15 +220,13 @@ class Hold:
         log.warning("%s: %s", self.name, notice)
 
     def encode_result(self, completion: Object) -> bytes:
-        """Encode a completion. On a strict board, a result that is not JSON parks the item.
+        """Encode a completion. A result that is not JSON parks the item.
 
         Another attempt would only pay for a result of the same kind.
         """
         try:
             return encode(completion)
         except (TypeError, ValueError, RecursionError) as error:
-            if not self.session.config.strict:
-                raise
             unfit = TypeError(f"the result of {self.name} cannot be stored as JSON: {error}")
             self.unfit_values.append(unfit)
             raise unfit from error
@@ -253,10 +240,7 @@ class Hold:
             self.remember_cause(cause)
 
     def remember_cause(self, cause: BaseException) -> None:
-        """Put the cause of a postponement, a stop or a loss where a person can find it.
-
-        Below feature level 5, the board stores a reason only for a failure.
-        """
+        """Put the cause of a postponement, a stop or a loss where a person can find it."""
         is_no_failure = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
         if is_no_failure and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
             self.attempt_log.remember_cause(cause)
@@ -265,7 +249,13 @@ class Hold:
         self.attempt_log.close(last=self.ended != "detached")
 
     def remove_workspace(self) -> None:
-        self.workspace.remove(succeeded=(self.ended or self.ended_elsewhere) in ("done", "detached"))
+        succeeded = (self.ended or self.ended_elsewhere) in ("done", "detached")
+        attached = self.ended == "done" and self.workspace.sent
+        self.workspace.remove(succeeded, attached, self.kept_output())
+
+    def kept_output(self) -> KeptOutput:
+        """Return the place on this machine for the item's output, in case that cannot be stored."""
+        return KeptOutput([self.session.config.board, self.session.incarnation], self.grant)
 
     def loss(self) -> LeaseLost | None:
         """Return the error that says how the lease was lost, or None. Any thread may ask.
@@ -380,22 +370,6 @@ class Hold:
                 log.exception("renewing the lease of %s failed unexpectedly, and is tried again", self.grant["key"])
         self.over.set()
 
-    async def lift_worker_limit(self) -> None:
-        """Remove the lease's attempt limit, so that a release does not park the item.
-
-        Only a node before 0.5.0 needs this, because it lacks ignore_claim_limit.
-        """
-        claim = {"key": self.name, "ttl_ms": self.grant["ttl_ms"], "max_attempts": NO_ATTEMPT_LIMIT}
-        # The handle guards the txn, so the claim cannot take the item anew.
-        request = replace(post("txn", ops=[{"claim": claim}]), query={"lease": self.grant["lease"]})
-        try:
-            await self.session.send(request)
-        except Error as error:
-            # Only an error that passes with time is raised. For any other, the release that follows explains it better.
-            if isinstance(error, Unavailable) or error.code == "limit_requests":
-                raise
-        self.worker_limit = False
-
     async def finish(self, request: Request, how: str) -> Object:
         """Send the request that ends the lease, even if the lease seems lost, because only the board knows."""
         await self.flush_additions()
@@ -406,14 +380,11 @@ class Hold:
             await self.refused(error)
             raise
         except Error as error:
-            # An older cluster or a hook may have refused only a detail of the request. Then it is sent without that.
-            if plainer := plainer_release(request, error) or _features.without_failure_kind(request, error):
-                if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
-                    self.session.reporter.warn_once(NOT_PAUSED)
+            if plainer := without_rejected_reason(request, error):
                 return await self.finish(plainer, how)
             if how == "done" and error.code == "too_large":
                 self.oversized = error
-            if how == "done" and error.code == "bad_encoding" and self.session.config.strict:
+            if how == "done" and error.code == "bad_encoding":
                 self.unfit_values.append(error)
             raise
         finally:
@@ -423,8 +394,6 @@ class Hold:
         return answer
 
     async def accepted(self, answer: Object, how: str) -> None:
-        if answer.get("message") == NOT_PAUSED:
-            self.session.reporter.warn_once(NOT_PAUSED)
         self.pause = answer.get("retry_after_ms", 0) / 1000
         await self.stop(how)
 
@@ -464,17 +433,14 @@ async def _send_past_limits(session: Session, txn: Request, released: Sequence[H
         for op in body["ops"]:
             if isinstance(op, dict) and isinstance(op.get("release"), dict) and op["release"].get("key") in keys:
                 op["release"]["ignore_claim_limit"] = True
-        with _features.IGNORE_CLAIM_LIMIT.unless_missing():
-            return await session.send(replace(txn, body=encode(body)))
-        for hold in released:
-            await hold.lift_worker_limit()
+        txn = replace(txn, body=encode(body))
     return await session.send(txn)
 
 
 async def send_txn(session: Session, request: Request, ops: Sequence[Object]) -> Object:
     """Send a txn, and note which of this client's leases it ends."""
     endings = [
-        (hold, TXN_ENDINGS[verb])
+        (hold, TXN_ENDINGS[verb], bool(lease.get("attachments")))
         for op in ops
         if isinstance(op, dict)  # The node refuses a txn of another form.
         for verb, lease in op.items()
@@ -482,17 +448,21 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         if isinstance(lease.get("key"), str) and isinstance(lease.get("generation"), int)
         if (hold := holds_of(session).get((lease["key"], lease["generation"])))
     ]
-    limited = [hold for hold, how in endings if how == "given_back" and hold.worker_limit]
-    for hold, _ in endings:
+    for hold, how, names_files in endings:
+        if how == "done" and not names_files:
+            await in_thread(partial(hold.workspace.refuse_to_drop_outputs, "the txn"))
+    limited = [hold for hold, how, _ in endings if how == "given_back" and hold.worker_limit]
+    for hold, _, _ in endings:
         await hold.flush_additions()
-    for hold, _ in endings:
+    for hold, _, _ in endings:
         hold.ending = True
     try:
         answer = await _send_past_limits(session, request, limited)
     finally:
-        for hold, _ in endings:
+        for hold, _, _ in endings:
             hold.ending = False
     if answer["outcome"] == "ok":
-        for hold, how in endings:
+        for hold, how, names_files in endings:
+            hold.workspace.sent |= names_files
             await hold.stop(how)
     return answer

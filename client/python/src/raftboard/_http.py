@@ -15,7 +15,6 @@ IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
 MAX_IDLE = 64
 MAX_UNVERIFIED_BYTES = 1 << 20
 PROBE_TIME = 2.0
-# Nodes recognize the client of release 0.2.0 by its lack of this header, and show it cancelled items as parked.
 USER_AGENT = "raftboard-python"
 
 

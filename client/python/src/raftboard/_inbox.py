@@ -5,15 +5,15 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol, Self
 
-from . import _features
 from ._client import Client
 from ._config import setting
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable
+from ._errors import RateLimited, Unavailable
 from ._holding import JobAgent
 from ._jobagent import separate_job
 from ._lease import Grant
 from ._records import Object, Record, Result, millis
+from ._refusals import refused
 from ._request import Request, get, post
 from ._session import Session
 from ._watch import POLL_TIME
@@ -139,8 +139,7 @@ class InboxCalls(Client):
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})
-        with _features.INBOXES.required():
-            sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
+        sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
         if sent.absent:
             log.warning(
                 "nobody called %s is here: message %d waits in that inbox", " or ".join(sent.absent), sent.message
@@ -206,8 +205,7 @@ class InboxCalls(Client):
         if news and (job := _listener(self._session, lease)):
             job.news_rev = max(job.news_rev, news)
         request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self._session, lease))
-        with _features.INBOXES.required():
-            return Result.parse(await self._accepted(request))
+        return Result.parse(await self._accepted(request))
 
     async def news(self, *, wait: float = 0, peek: bool = False, lease: _Attempt | None = None) -> News:
         """Return what has happened since the last call under your name, and wait if nothing has.
@@ -218,8 +216,7 @@ class InboxCalls(Client):
         query = _job(self._session, lease)
         job = _listener(self._session, lease)
         if job:
-            with _features.INBOXES.required():
-                query["after_rev"] = job.news_rev = await self._run(job.news_position())
+            query["after_rev"] = job.news_rev = await self._run(job.news_position())
         news = News.parse(await self._poll("news", query, wait, lambda answer: answer["fresh"]))
         if news and not peek:
             await self.mark_read(news=news.rev, lease=lease)
@@ -227,26 +224,16 @@ class InboxCalls(Client):
 
     async def who(self) -> list[Agent]:
         """List who is on the board or has left it within the last hour, and what each one does."""
-        with _features.INBOXES.required():
-            answer = await self._send(get("who", limit=MAX_AGENTS))
+        answer = await self._send(get("who", limit=MAX_AGENTS))
         if answer["total"] > len(answer["agents"]):
             log.warning("who lists the %d of %d agents that were seen last", len(answer["agents"]), answer["total"])
         return [Agent.parse(row) for row in answer["agents"]]
 
-    async def _send_as_job(self, request: Request) -> Object:
-        try:
-            return await self._send(request)
-        except Error as error:
-            if not request.query.get("item") or not _features.JOB_INBOXES.is_missing(error):
-                raise
-        # An older node has only the inboxes of names.
-        return await self._send(replace(request, query={**request.query, "item": None, "generation": None}))
-
     async def _accepted(self, request: Request) -> Object:
         """Send a write, and raise unless its outcome is "ok"."""
-        answer = await self._send_as_job(request)
+        answer = await self._send(request)
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
+            raise refused(answer)
         return answer
 
     async def _messages(self, path: str, query: Object, wait: float) -> AsyncIterator[Message]:
@@ -263,8 +250,7 @@ class InboxCalls(Client):
             poll = max(0, min(POLL_TIME, deadline - now()))
             request = Request("GET", path, query=query | {"wait_ms": millis(poll)}, wait=poll)
             try:
-                with _features.INBOXES.required():
-                    answer = await self._send_as_job(request)
+                answer = await self._send(request)
             except (Unavailable, RateLimited) as error:
                 if now() >= deadline:
                     raise

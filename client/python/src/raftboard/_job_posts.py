@@ -13,12 +13,10 @@ import threading
 from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, suppress
-from functools import cache
 from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
-from . import _features
 from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
@@ -27,7 +25,6 @@ from ._job_context import hold_of, place_of_caller, writes_for
 from ._origin import has_running_job, origins_on, own_origins
 from ._records import Object, decode, encode, given
 from ._session import Session
-from ._steps import NoSteps
 
 # A post names its enclosing step. It sends this name instead if a later run may skip the post, but the step is unknown.
 _OWN_CHECKPOINT = "*"
@@ -62,7 +59,10 @@ def lease_of_job(session: Session) -> str | None:
     if not origin:
         may_serve_job = origins or threading.current_thread() is not threading.main_thread()
         if may_serve_job and has_running_job(*board):
-            _warn_of_unknown_job()
+            raise ValueError(
+                "nothing was posted, because post_to cannot tell whether this thread or process works for a job, and a "
+                "job that runs again would post again: pass lease=lease.handle, or lease='' for a post of no job"
+            )
         return None
     if not origin.alone:  # The item is part of a batch.
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
@@ -104,7 +104,7 @@ def child_members(session: Session, handle: str | None) -> Object:
 
 
 @asynccontextmanager
-async def between_waits(session: Session, run: Runner, handle: str | None, child: bool = False) -> AsyncIterator[None]:
+async def between_waits(session: Session, run: Runner, handle: str | None) -> AsyncIterator[None]:
     """Keep a wait from ending the caller's job in the middle of a post, and a suspended job from posting."""
     if not (hold := _hold_of_poster(session, handle)):
         yield
@@ -120,8 +120,6 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
             yield
         failed = False
     except Error as error:
-        if child and _features.CHILDREN.is_missing(error):
-            raise NoSteps(error.json) from None
         if error.json.get("field") in _LASTING_REFUSALS:
             hold.unfit_values.append(error)  # The item is parked if the job fails with this error.
         raise
@@ -148,14 +146,6 @@ def was_ended_by_job(handle: str | None) -> bool:
     """Whether the caller's own job has ended this lease, as opposed to the board having taken it away."""
     holds = filter(None, map(hold_of, place_of_caller().origins))
     return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
-
-
-@cache
-def _warn_of_unknown_job() -> None:
-    log.warning(
-        "post_to cannot tell whether this thread or process works for a job, so a job that runs again would post "
-        "again: pass lease=lease.handle, or lease='' for a post that belongs to no job"
-    )
 
 
 def name_call(session: Session, handle: str, body: Object) -> str:

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
-from . import _features
 from ._claiming import Claim
 from ._errors import Error
 from ._holding import Hold
@@ -53,25 +52,20 @@ class _AgentInLoop:
             return answer
         except Error as error:
             answer = error.json  # A tool's refusal has news too.
-            is_from_tool = "text" in answer
-            if is_from_tool or not _features.JOB_NEWS.is_missing(error):
-                raise
+            raise
         finally:
             self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
-        return await send(request)  # The node is too old to know news_rev, so send the request without it.
 
 
 @contextmanager
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
     """Give the leases an agent while their job runs.
 
-    In two cases the job's calls are still made as the client's own agent, unless they are passed the lease. One is a
-    client that was given an `agent` or a `parent_agent`. The other is a client that is not strict, and runs only one
-    job at a time.
+    If the client was given an `agent` or a `parent_agent`, the job's calls are still made as that agent, unless they
+    are passed the lease.
     """
     session = claim.session
-    acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
-    shared = session.config.agent or session.config.parent_agent or acts_as_client
+    shared = session.config.agent or session.config.parent_agent
     agent = _AgentInLoop(claim, session._rev)
     for hold in holds:
         hold.agent, hold.separate = agent, not shared

@@ -10,16 +10,15 @@ from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from . import _features
 from ._causes import NoRoomOnDisk, has_wrong_store, holds_up_files, lacks_store
 from ._config import setting
-from ._disk import COMPLETION, NEEDS_DIR, Attach, find
+from ._disk import COMPLETION, NEEDS_DIR, Attach, Hidden, HiddenFiles, Outputs, check_hidden, find, has_files
 from ._disk_names import UnfitName, is_too_long
 from ._engine import Runner, backoff, first, in_thread, log, now
-from ._errors import Error, NotDone, RateLimited, Unavailable
+from ._errors import Error, Forbidden, NotDone, RateLimited, Unavailable
 from ._holding import Hold
 from ._kept import KeptOutput, sizes_in, sweep
-from ._records import Attachment, Object, attachments_in, encode
+from ._records import Attachment, Object, attachments_in, encode, given
 from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
 from ._workspace import Patience
@@ -194,7 +193,6 @@ def _leaving_to_other_disks() -> Iterator[None]:
 async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progress | None) -> None:
     transfer = JobTransfer(hold, run, progress, Patience(seconds=0))
     after = None
-    withheld = []  # The items whose files the token may not read.
     while True:
         page = await transfer.send(get("attachments", item=hold.name, after=after))
         files: list[tuple[str, Attachment]] = []
@@ -202,61 +200,62 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
             below = f"{NEEDS_DIR}/{row['prerequisite']}/" if "prerequisite" in row else ""
             files += [(below + file.name, file) for file in attachments_in(row, "attachments", row.get("ref", ""))]
             if row.get("withheld"):
-                withheld.append(row.get("prerequisite", hold.name))
+                message = f"the files of {row.get('prerequisite', hold.name)} are withheld, so the job would lack them"
+                raise Forbidden.make("forbidden", message, "use a token whose keys include them")
         with _leaving_to_other_disks():
             await transfer.download(files, directory)
         if not (after := page.get("next")):
             break
-    if withheld:
-        message = "%s does not get the files of %s: use a token whose keys include those results"
-        hold.attempt_log.logger.warning(message, hold.name, ", ".join(withheld[:5]))
 
 
 async def store_outputs(
-    hold: Hold, run: Runner, completion: Object, attach: Attach = (), progress: Progress | None = None
+    hold: Hold,
+    run: Runner,
+    completion: Object,
+    attach: Attach = (),
+    hidden: Hidden = None,
+    progress: Progress | None = None,
 ) -> Object:
     """Upload the output directory and `attach`, and return the members that attach them to the completion."""
     space = hold.workspace
+    check_hidden(hidden)
     if not (space.outputs or attach):
         return {}
+    outputs = Outputs(space.outputs, hidden or space.hidden) if space.outputs else None
     space.sent = True
     space.unstored = None
     outputs_listed = False
     try:
         # Listing the output directory on its own first shows whether a ValueError is about the job's outputs.
-        await run.compute(find, (), space.outputs)
+        await run.compute(find, (), None, outputs)
         outputs_listed = True
-        files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
+        files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, hidden, outputs)
     except BaseException as error:
         if isinstance(error, Error):
             exceeds_limit_of_board = error.code == "too_large" and error.json.get("field") != "proxy"
-            if _features.ATTACHMENTS.is_missing(error) or exceeds_limit_of_board:
+            if exceeds_limit_of_board:
                 hold.unfit_files = error
         elif isinstance(error, ValueError) and not outputs_listed:
             hold.unfit_files = error
         if space.outputs and hold.halt() != "cancelled":
             # The files of `attach` are not kept, and may change. So in that case no completion is saved for reuse.
-            _keep_outputs(hold, space.outputs, {} if attach else completion)
+            _keep_outputs(hold, space.outputs, {} if attach else completion, hidden)
             await _note_after(hold, run, error)
         raise
     return {"attachments": references(files)} if files else {}
 
 
-def _kept_output_of(hold: Hold) -> KeptOutput:
-    return KeptOutput([hold.session.config.board, hold.session.incarnation], hold.grant)
-
-
-def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
+def _keep_outputs(hold: Hold, outputs: Path, completion: Object, hidden: Hidden) -> None:
     """Arrange for outputs that could not be stored to be kept on this machine.
 
     The files move only when the attempt ends, because the job may correct them and try again.
     """
     space = hold.workspace
     if not space.inherited:
-        place = _kept_output_of(hold)
+        place = hold.kept_output()
         with suppress(OSError):  # Without these sizes, the next attempt runs the job again.
             place.refused = sizes_in(outputs)
-        space.unstored = (place, completion)
+        space.unstored = (place, completion and completion | given(hidden=hidden))
         hold.attempt_log.keeps_output = True
         hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
@@ -284,7 +283,7 @@ async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object]
     """Return the output and completion that an earlier attempt has kept on this machine, if they are still valid."""
     if not hold.grant.get("previous"):
         return None
-    place = _kept_output_of(hold)
+    place = hold.kept_output()
     record = await run.compute(place.find)
     if not record:
         return None
@@ -323,15 +322,22 @@ async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
 async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
     """Store the files that a failed job has left in its output directory. If that is not `wanted`, log how to ask."""
     outputs, logger = hold.workspace.outputs, hold.attempt_log.logger
-    if not outputs or hold.workspace.sent or not any(path.is_file() for path in outputs.rglob("*")):
+    if not outputs or hold.workspace.sent or not has_files(outputs):
         return
     if not wanted:
         logger.warning("%s failed, and its files in output_dir were dropped: keep_failed=True stores them", hold.name)
         return
     try:
         transfer = Transfer(hold.session, run)
-        files = await transfer.attach((), outputs)
-        await transfer.send(post(f"claims/{hold.grant['lease']}/failed-files", attachments=references(files)))
+        try:
+            files = await transfer.attach((), None, Outputs(outputs, hold.workspace.hidden))
+        except HiddenFiles:  # The attempt is over, so a refusal would only lose the other files too.
+            logger.warning(
+                'the hidden files of the failed attempt at %s are left out: hidden="include" stores them', hold.name
+            )
+            files = await transfer.attach((), None, Outputs(outputs, "skip"))
+        if files:
+            await transfer.send(post(f"claims/{hold.grant['lease']}/failed-files", attachments=references(files)))
     except (Error, OSError, ValueError) as error:
         logger.warning("the files of the failed attempt at %s could not be stored: %s", hold.name, error)
 

@@ -2,29 +2,28 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Sequence
+import operator
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import replace
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, Literal
 
-from . import _features
 from ._client import Client
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._engine import backoff, log
-from ._errors import NotFound
+from ._errors import Conflict, NotFound
 from ._hints import delete_hint
 from ._holding import send_txn
 from ._mutate_turns import taking_turns
 from ._nested import warn_of_nested_keys
-from ._records import Attachment, Entry, Object, Result, encode
-from ._refusals import checked
+from ._records import Entry, Object, Result, encode
+from ._refusals import checked, refused
 from ._request import Request, get, post
-from ._transfer import Progress, Transfer
-from ._unseen import answer_of
+from ._transfer import Progress
 
 MUTATE_ATTEMPTS = 4
+
+_NO_DEFAULT: Any = ...  # None cannot be the default of `mutate`, because it is a valid first value.
 
 
 class KeyCalls(Client):
@@ -77,6 +76,7 @@ class KeyCalls(Client):
         source: str | None = None,
         cites: Sequence[str] = (),
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         lease: str | None = None,
         for_claim: str | None = None,
@@ -86,13 +86,13 @@ class KeyCalls(Client):
 
         With a lease's handle in `lease`, the write happens only while you hold that lease. With a handle in
         `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of files and
-        directories, or what `upload` has returned. See `upload` for `progress`.
+        directories, or what `upload` has returned. See `upload` for `hidden` and `progress`.
         """
         query = dict(
             if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
         )
         request = Request("PUT", f"keys/{key}", encode(value), query, key=idempotency_key or None)
-        return await self._write_value(request, attach, progress)
+        return await self._write_value(request, attach, hidden, progress)
 
     async def append(
         self,
@@ -104,6 +104,7 @@ class KeyCalls(Client):
         source: str | None = None,
         cites: Sequence[str] = (),
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         lease: str | None = None,
         for_claim: str | None = None,
@@ -112,16 +113,14 @@ class KeyCalls(Client):
         """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`."""
         query = dict(unique=unique, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim)
         request = Request("POST", f"append/{key}", encode(value), query, key=idempotency_key or None)
-        return await self._write_value(request, attach, progress)
+        return await self._write_value(request, attach, hidden, progress)
 
-    async def _write_value(self, request: Request, attach: Attach, progress: Progress | None) -> Result:
-        if attach and (files := await self._attach(attach, progress)):
+    async def _write_value(self, request: Request, attach: Attach, hidden: Hidden, progress: Progress | None) -> Result:
+        if attach and (files := await self._attach(attach, hidden, progress)):
             body = b'{"value":%b,"attachments":%b}' % (request.body, encode(files))
             request = replace(request, body=body, query=request.query | {"envelope": True})
         written = await self._write(request)
-        # Reading `written.json` would count as the caller's look at the result, and suppress the warning about an
-        # ignored refusal. `answer_of` does not.
-        if warning := answer_of(written).get("warning"):
+        if warning := written.json.get("warning"):
             log.warning("%s", warning)
         return written
 
@@ -146,8 +145,7 @@ class KeyCalls(Client):
         The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
         `writer` names who may write under "single" and "once", or post under "leased". Agents are shown the `purpose`.
         """
-        with _features.ADDED_NAMESPACES.required():
-            answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
+        answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
         if removed := answer.get("removed"):
             log.warning("%s has replaced the default namespaces that it overlaps: %s", pattern, ", ".join(removed))
 
@@ -169,72 +167,74 @@ class KeyCalls(Client):
         for written in answer.get("results", ()):
             if warning := written.get("warning"):
                 log.warning("%s", warning)
-        return checked(answer, self._raises)
+        return checked(answer)
 
     async def invalidate(self, ref: str, reason: str = "") -> Result:
         """Mark a key, "KEY@VERSION" or "msg:17" as wrong. Its Entry shows that, as do those that cite it."""
         return await self._write(post("invalidate", ref=ref, reason=reason))
 
-    async def mutate(self, key: str, change: Callable[[Any], Any], *, default: Any = None) -> Result:
-        """Replace a value by `change(value)`. For a missing key, `change` gets a copy of `default`.
+    async def mutate(self, key: str, change: Callable[[Any], Any], *, default: Any = _NO_DEFAULT) -> Result:
+        """Replace a value by `change(value)`. A missing key raises NotFound, unless `default` gives its first value.
 
         The callers of one process take turns on a key. After a conflict with another writer it pauses and reads
         again, up to three times, so `change` may run four times. It reports the fourth conflict to the
         orchestrator and raises Conflict. The result has the new `value`. The key keeps its files.
 
-        If `change` returns None, a strict board writes nothing and raises TypeError. Other boards warn and store None.
+        `change` must return the whole new value. If it returns None, or changes its argument and returns only a part of
+        that, nothing is written and this raises TypeError.
         """
         async with taking_turns(self._config.board, key, self._run):
             for conflicts in range(MUTATE_ATTEMPTS):
                 if conflicts:
                     await self._run(asyncio.sleep(backoff(conflicts - 1)))
                 entry, version = await self._read(key)
+                if entry is None and default is _NO_DEFAULT:
+                    call = self._for_caller(f"`board.mutate({key!r}, function, default=0)`")
+                    hint = f"check the key, or give a first value, as in {call}"
+                    raise NotFound.make("not_found", f"{key} does not exist, so nothing was written", hint, key=key)
+                value = await _changed(key, entry.value if entry else deepcopy(default), change)
                 try:
-                    value = change(entry.value if entry else deepcopy(default))
-                    if inspect.isawaitable(value):
-                        value = await value
-                except (TypeError, AttributeError) as error:
-                    if entry is None and default is None:
-                        call = self._for_caller(f"`board.mutate({key!r}, function, default=0)`")
-                        error.add_note(
-                            f"{key} does not exist, so the function got None: give a first value, as in {call}"
-                        )
-                    raise
-                if value is None:
-                    self._report_none_result(key)
-                result = await self._lenient._set_with_files(key, value, version, entry.attachments if entry else ())
-                if result:
-                    return Result.parse(result.json | {"value": value})
-                if result.outcome != "conflict":
-                    return checked(dict(result.json), self._raises)
-        await self._send(post(f"report-conflict/{key}", version=result.version, attempts=MUTATE_ATTEMPTS))
+                    written = await self.set(key, value, if_version=version, attach=entry.attachments if entry else ())
+                    return Result.parse(written.json | {"value": value})
+                except Conflict as error:
+                    conflict = error.result
+        await self._send(post(f"report-conflict/{key}", version=conflict.version, attempts=MUTATE_ATTEMPTS))
         hint = (
             f"mutate met {MUTATE_ATTEMPTS} conflicts in a row and changed nothing: "
             f"call it again, or let every writer call it inside `with board.lock({key!r}):`"
         )
-        return checked(dict(result.json), self._raises, hint)
+        raise refused(conflict.json, hint)
 
-    def _report_none_result(self, key: str) -> None:
-        """Raise or warn because `change` returned None, as a function like list.append does that works in place."""
-        message = (
-            f"the function given to mutate returned None, which erases the value of {key}: return the new value, "
-            f"as in `lambda old: [*old, new]`, or store None with board.set({key!r}, None, if_version=...)"
+
+async def _changed(key: str, old: Any, change: Callable[[Any], Any]) -> Any:
+    """Call the function of `mutate`, and refuse what methods such as list.append and dict.pop return."""
+    before = list(_parts(old))
+    new = change(old)
+    if inspect.isawaitable(new):
+        new = await new
+    if new is None:
+        raise TypeError(
+            f"nothing was written, because the function given to mutate returned None, which erases the value of "
+            f"{key}: return the new value, as in `lambda old: [*old, new]`, "
+            f"or store None with board.set({key!r}, None, if_version=...)"
         )
-        if self._config.strict:
-            raise TypeError(f"nothing was written, because {message}")
-        log.warning("%s", message)
+    if new is old:
+        return new
+    after = list(_parts(old))
+    changed_in_place = len(before) != len(after) or not all(map(operator.is_, before, after))
+    if changed_in_place and any(new is part for part in (*before, *after)):
+        raise TypeError(
+            f"nothing was written, because the function given to mutate changed its argument and returned only a part "
+            f"of it, which erases the rest of {key}: end the function with `return old`"
+        )
+    return new
 
-    async def _set_with_files(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
-        """Set a value, and attach the files of the version that it replaces.
 
-        Below feature level 5, the board wants proof of an upload even for those files. They are then downloaded and
-        uploaded again.
-        """
-        try:
-            return await self.set(key, value, if_version=version, attach=files)
-        except NotFound as error:
-            if not _features.REUSED_FILES.is_missing(error):
-                raise
-        with TemporaryDirectory(prefix="raftboard-mutate-") as directory:
-            await Transfer(self._session, self._run).download(((file.name, file) for file in files), Path(directory))
-            return await self.set(key, value, if_version=version, attach=sorted(Path(directory).iterdir()))
+def _parts(value: Any) -> Iterator[Any]:
+    """Yield the members of a JSON value, at any depth."""
+    pending = [value]
+    for each in pending:
+        if isinstance(each, dict | list):
+            members = list(each.values() if isinstance(each, dict) else each)
+            pending += members
+            yield from members

@@ -4,7 +4,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from ._attempt_log import AttemptLog
-from ._errors import Error
 from ._records import Object, encode
 from ._request import Request
 from ._session import MAX_BODY_BYTES, Session
@@ -28,11 +27,8 @@ async def send_with_reports(
         starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
         return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
 
-    # If a node refuses the body, the session calls this for the next one to try. First the reports lose the member
-    # `rising`, which older nodes lack. After that, the reports are left out altogether.
-    def plainer(refusal: Error) -> bytes:
-        if session.reporter.drop_rising(reports, refusal):
-            return with_reports()
+    # The session calls this if a node or a proxy finds the body too large.
+    def without_reports() -> bytes:
         reports.clear()
         return request.body
 
@@ -41,7 +37,7 @@ async def send_with_reports(
     # An earlier report that is still on its way could overwrite the counts with older ones. So the new report of such
     # an attempt does not count as delivered, and the reporter sends it once more.
     in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
-    answer = await session.send(replace(request, body=body, plainer=plainer))
+    answer = await session.send(replace(request, body=body, smaller=without_reports))
     in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
     if answer["outcome"] == "ok" and not answer.get("replayed"):
         session.reporter.delivered(report for report in reports if report.attempt_log.handle not in in_doubt)

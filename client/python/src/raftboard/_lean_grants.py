@@ -1,7 +1,7 @@
 """Reads the compact answer to a claim, which the header Raftboard-Lean-Grants asks for.
 
 That answer begins with the handles of the leases, so that the client can renew them while large inputs still arrive.
-It also leaves out an item's `value` if that equals its `input`. Older nodes ignore the header.
+It also leaves out an item's `value` if that equals its `input`.
 """
 
 import re

@@ -9,57 +9,53 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
 
-from . import _features
+from ._awaiting import needing_await, refuse_unawaited
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
 from ._config import File
 from ._counting import ADD_EXAMPLE, add_amounts, set_totals
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._engine import Runner, T, engine
-from ._errors import Error, Gone, LeaseLost
+from ._errors import Gone
 from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
+from ._lock_waiting import holding_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
 from ._postponing import release_later
-from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given
-from ._refusals import checked_grant
+from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
+from ._refusals import refused
 from ._request import Request, post
 from ._step_ending import let_steps_finish
 from ._step_running import Args, run_step
-from ._strict_locks import LEFT_OUT, holding_strictly
 from ._transfer import Progress
-from ._unseen import Observed, answer_of, mark_seen
 from ._wait_records import Keys, WaitResults
-from ._wait_running import noting_wait, refuse_unfinished_waits, run_sleep, run_wait
+from ._wait_running import noting_wait, run_sleep, run_wait
 
 
-class Grant(Observed, Guiding):
-    """The answer to a claim or a lock. It is false if it was not granted, and `outcome` says why."""
+class Grant(Guiding):
+    """A lease or a lock that was granted."""
 
-    def __init__(self, answer: Object, hold: Hold | None) -> None:
-        self._hold = hold
-        self.json = answer
-        self.outcome: str = answer["outcome"]
+    def __init__(self, answer: Object, hold: Hold) -> None:
+        self._answer, self._hold = answer, hold
         self.key: str = answer.get("key", "")
-        self.holder: str = answer.get("holder", "")
         self.generation: int = answer.get("generation", 0)
         self.version: int = answer.get("version", 0)
 
-    def __bool__(self) -> bool:
-        mark_seen(answer_of(self))
-        return self._hold is not None
-
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.key!r} outcome={self.outcome} generation={self.generation}>"
+        return f"<{type(self).__name__} {self.key!r} generation={self.generation}>"
+
+    @property
+    def json(self) -> Object:
+        """All that the node sent."""
+        # The JSON has the lease's handle, with which another process could store steps. So from now on this client
+        # cannot assume that it knows all stored steps.
+        self._hold.steps.knows_all = False
+        return self._answer
 
     @property
     def _held(self) -> Hold:
-        if not self._hold:
-            raise LeaseLost.make(
-                "no_lease", f"the claim's outcome was {self.outcome}", "test it with `if lease:` first"
-            )
         if self._hold.session.engine is not engine():
             raise RuntimeError("this lease belongs to the parent process: pass its handle to board.adopt")
         return self._hold
@@ -70,7 +66,7 @@ class Grant(Observed, Guiding):
         return self._held.loss() is not None or bool(self._held.gate.suspended_at)
 
     def check(self) -> None:
-        """Raise LeaseLost if the lease is lost or was not granted. This sends no request."""
+        """Raise LeaseLost if the lease is lost. This sends no request."""
         self._held.gate.raise_if_suspended()
         if loss := self._held.loss():
             raise loss
@@ -84,23 +80,9 @@ class ItemGrant(Grant):
             raise TypeError(f"a job gets a lease, not the item's value: write `lease.input[{name!r}]`")
 
     @property
-    def json(self) -> Object:
-        """All that the node sent."""
-        # The JSON has the lease's handle, with which another process could store steps. So from now on this client
-        # cannot assume that it knows all stored steps.
-        if self._hold:
-            self._hold.steps.knows_all = False
-        answer: Object = answer_of(self)
-        return answer
-
-    @json.setter
-    def json(self, answer: Object) -> None:
-        vars(self)["json"] = answer
-
-    @property
     def handle(self) -> str:
         """The name of this lease for every client, interface and node."""
-        return str(self.json.get("lease") or self._held.grant["lease"])
+        return str(self.json["lease"])
 
     @property
     def attempt(self) -> int:
@@ -142,7 +124,7 @@ class ItemGrant(Grant):
 
     @property
     def _may_have_files(self) -> bool:
-        return self._held.adopted or bool(answer_of(self).get("has_attachments"))
+        return self._held.adopted or bool(self._answer.get("has_attachments"))
 
     @property
     def needs(self) -> list[Need]:
@@ -170,19 +152,14 @@ class ItemGrant(Grant):
         return Retried.parse(self._claimed["retried"]) if "retried" in self._claimed else None
 
     @property
-    def why(self) -> str:
-        """What kept the claim from being granted, such as "cancelled", "assigned", "paused" or "finished"."""
-        return "" if self else str(self.json.get("field", ""))
-
-    @property
     def cancelled(self) -> bool:
-        """Whether the item was cancelled, before the claim or while you held it."""
-        return self._held.halt() == "cancelled" if self else self.why == "cancelled"
+        """Whether the item was cancelled while you held it."""
+        return self._held.halt() == "cancelled"
 
     @property
     def overdue(self) -> bool:
         """Whether the attempt has exceeded its time limit."""
-        return bool(self) and self._held.halt() == "time_limit"
+        return self._held.halt() == "time_limit"
 
     @property
     def time_left(self) -> float | None:
@@ -224,14 +201,10 @@ class ItemGrant(Grant):
 
     @property
     def _claimed(self) -> Object:
-        """The whole answer to the claim. A refused claim and an adopted lease have none, so this raises for them."""
-        answer: Object = answer_of(self)
-        if self._hold and "attempt" in answer:
-            return answer
-        # A refused claim has no handle, so reading `handle` raises LeaseLost. Otherwise the lease is an adopted one.
-        if self.handle:
+        """The whole answer to the claim."""
+        if "attempt" not in self._answer:
             raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
-        return answer
+        return self._answer
 
 
 def handle_of(lease: ItemGrant | str | None) -> str | None:
@@ -239,7 +212,7 @@ def handle_of(lease: ItemGrant | str | None) -> str | None:
 
 
 class AsyncGrant(Grant):
-    def __init__(self, answer: Object, hold: Hold | None, run: Runner) -> None:
+    def __init__(self, answer: Object, hold: Hold, run: Runner) -> None:
         super().__init__(answer, hold)
         self._run = run
 
@@ -257,26 +230,16 @@ class AsyncGrant(Grant):
 
 class PathGrant(Grant):
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.paths!r} outcome={self.outcome} generation={self.generation}>"
+        return f"<{type(self).__name__} {self.paths!r} generation={self.generation}>"
 
     @property
     def paths(self) -> list[str]:
         """The paths that were granted, as the board spells them."""
-        return [row["path"] for row in self.json["locks"]] if self else []
-
-    @property
-    def in_the_way(self) -> list[PathLock]:
-        """The first few locks and earlier requests that kept the paths from being granted."""
-        return [] if self else [PathLock.parse(row) for row in self.json.get("locks", ())]
-
-    @property
-    def deadlock(self) -> bool:
-        """Whether the wait was refused because the holder waits for a path that this item has locked."""
-        return self.json.get("field") == "deadlock"
+        return [row["path"] for row in self.json["locks"]]
 
 
 class AsyncLock(PathGrant, AsyncGrant):
-    """A lock on paths, which is renewed in the background. It is false if it was not granted."""
+    """A lock on paths, which is renewed in the background."""
 
     async def heartbeat(self) -> Result:
         """Renew the lock now, or raise LeaseLost. Call this before a step that you cannot undo."""
@@ -285,20 +248,15 @@ class AsyncLock(PathGrant, AsyncGrant):
 
 
 @lock_block
-async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[AsyncLock]:
-    strict = claim.session.config.strict
-    async with holding_strictly(claim, wait, run) if strict else claim.scope(run):
-        if not strict:
-            await run(claim.acquire(wait))
-        hold = claim.holds[0] if claim.holds else None
+async def hold_lock(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[AsyncLock]:
+    async with holding_lock(claim, wait, run):
         for warning in claim.answer.get("warnings", ()):
             warnings.warn(warning, stacklevel=1)
-        with checked_grant(claim.answer, strict):
-            yield AsyncLock(claim.answer, hold, run)
+        yield AsyncLock(claim.answer, claim.holds[0], run)
 
 
 class AsyncLease(ItemGrant, AsyncGrant):
-    """A lease that is renewed in the background. It is false if the claim was not granted."""
+    """A lease that is renewed in the background."""
 
     @overload
     async def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
@@ -306,6 +264,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
     async def step(
         self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = ...
     ) -> Any: ...
+    @needing_await
     async def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = Any) -> Any:
         """Return what an attempt at this item has stored under `name`, or else store what `function(*args)` returns.
 
@@ -313,9 +272,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
         `returns=ChatCompletion` or `returns=list[Plan]`. AsyncLease awaits an awaitable result.
         Give each step its own name, as in `step(f"page-{n}", fetch, n)`.
 
-        On a board from `connect`, two mistakes park the item even if you catch the error: a result that would come
-        back changed, and a name whose step has already returned in this attempt. Other boards only warn, and go on
-        with the stored value.
+        Three mistakes park the item even if you catch the error: a result that would come back changed, a name whose
+        step has already returned in this attempt, and a missing `await`.
         If the job fails, its running steps get up to a minute to finish.
 
         An exception stores nothing. Storing waits through an outage, and for room on a full board. If a result
@@ -361,6 +319,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         space.inputs = target
         return target
 
+    @needing_await
     @explaining_arguments
     async def complete(
         self,
@@ -369,25 +328,27 @@ class AsyncLease(ItemGrant, AsyncGrant):
         results_key: str | None = None,
         cites: Sequence[str] = (),
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
         """Mark the item as done, and store the result under its key or under `results_key`.
 
-        The result gets the files in `output_dir`, and those of `attach` as in `set`.
+        The result gets the files in `output_dir`, and those of `attach` as in `set`. `hidden` applies to both.
         Under `work --git`, the answer has `offered` set, and the item is done once your changes are on the branch.
         """
         self._held.gate.raise_if_suspended()
-        refuse_unfinished_waits(self._held)
+        refuse_unawaited(self._held)
         if fatal := self._held.steps.fatal:
             raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)
         with self._held.handing_in():
-            files = await store_outputs(self._held, self._run, completion, attach, progress)
+            files = await store_outputs(self._held, self._run, completion, attach, hidden, progress)
             body = self._held.encode_result(completion | files)
             request = Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None)
             return await self._finish(request, "done")
 
+    @needing_await
     @explaining_arguments
     async def fail(
         self, reason: str | BaseException, *, retry_after: float | str | None = None, park: bool = False
@@ -405,6 +366,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         delay = None if retry_after is None else seconds_of(retry_after)
         return await self._finish(failure_request(self._held, reason, delay, park, kind), "failed")
 
+    @needing_await
     @explaining_arguments
     async def release(
         self,
@@ -422,17 +384,13 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if fatal := self._held.steps.fatal:
             return await self.fail(fatal)
         if retry_after is not None or pause_worker is not None:
-            with _features.POSTPONING.required():
-                request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
-                return await self._finish(request, "postponed")
+            request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
+            return await self._finish(request, "postponed")
         path = f"claims/{self.handle}/release"
         shown = self._held.attempt_log.line(reason) if reason else None
         # A worker's max_attempts is meant only for failures, so it must not park an item that is released.
         if self._held.worker_limit and not refund:
-            with _features.IGNORE_CLAIM_LIMIT.unless_missing():
-                return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
-            # This line is reached only if an older cluster has refused `ignore_claim_limit`.
-            await self._run(self._held.lift_worker_limit())
+            return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
         return await self._finish(post(path, refund=refund, reason=shown), "given_back")
 
     async def heartbeat(self, *, extend: float | None = None) -> Result:
@@ -446,13 +404,15 @@ class AsyncLease(ItemGrant, AsyncGrant):
         self.check()
         return Result.parse(await self._run(self._held.renew(extend)))
 
-    def lock(self, paths: Paths, *, wait: float = LEFT_OUT) -> AsyncBlock[AsyncLock]:
+    def lock(self, paths: Paths, *, wait: float | None = None) -> AsyncBlock[AsyncLock]:
         """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
         return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 
     async def detach(self) -> str:
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""
         self.check()
+        if not self._held.workspace.inherited:  # Otherwise `raftboard work` stores the files.
+            await self._run.compute(self._held.workspace.refuse_to_drop_outputs, "detach")
         session = self._held.session
         await self._run(session.reporter.flush(session.config.timeout, [self._held.attempt_log]))
         await self._run(self._held.stop("detached"))
@@ -470,5 +430,5 @@ class AsyncLease(ItemGrant, AsyncGrant):
             # let_steps_finish bars new steps. Undo that if the lease has not ended, so that the job can go on.
             hold.steps.closed = was_closed or bool(hold.ended)
         if not result:  # A hook can answer with a conflict.
-            raise Error(result.json)
+            raise refused(result.json)
         return result

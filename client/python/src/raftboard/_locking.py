@@ -8,7 +8,7 @@ from ._claiming import Claim
 from ._engine import PARTING_TIME
 from ._errors import Error, LeaseLost
 from ._holding import Hold, holds_of
-from ._paths import Paths, cleaned, path_list
+from ._paths import Paths, check_lockable, cleaned, path_list
 from ._records import Object, millis
 from ._request import post
 from ._session import Session
@@ -88,6 +88,7 @@ class LockClaim(Claim):
 
     def __init__(self, session: Session, paths: Paths, **body: object) -> None:
         self.paths = path_list(paths)
+        check_lockable(self.paths)
         self.item: Hold | None = None
         super().__init__(session, paths=self.paths, **body)
 

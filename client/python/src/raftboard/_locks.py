@@ -1,28 +1,24 @@
 """Locks on paths, with which agents keep off each other's files."""
 
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import PurePath
 
-from . import _features
 from ._block import lock_block
 from ._client import Client
-from ._engine import log
 from ._errors import Refused
 from ._lease import AsyncLock, hold_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths, path_list
 from ._records import PathLock, Record, millis
 from ._request import get, post
-from ._strict_locks import LEFT_OUT
 
 
 @dataclass(frozen=True, kw_only=True)
 class Unlocked(Record):
-    """What `unlock` did. It is false if it ended no lock. `held_by_others` has the first few locks that stay."""
+    """What `unlock` did. It is false if it ended no lock."""
 
     count: int
-    held_by_others: list[PathLock] = field(hash=False)
 
     def __bool__(self) -> bool:
         return self.count > 0
@@ -31,7 +27,7 @@ class Unlocked(Record):
 class LockCalls(Client):
     @lock_block
     async def lock(
-        self, paths: Paths, *, wait: float = LEFT_OUT, ttl: float | None = None, lease: str | None = None
+        self, paths: Paths, *, wait: float | None = None, ttl: float | None = None, lease: str | None = None
     ) -> AsyncIterator[AsyncLock]:
         """Hold one path or several, all or none, for the length of a `with` block.
 
@@ -40,7 +36,7 @@ class LockCalls(Client):
 
         If you leave `wait` out, the call waits until the paths are free, and logs who is in the way. If you pass
         `wait`, even as 0, it raises NotGranted after so many seconds. Inside another lock's block the default is 60,
-        which ends a deadlock. `wait=math.inf` waits without end, also on a board that is not strict.
+        which ends a deadlock. `wait=math.inf` waits without end.
         A lock that is lost during the block is logged at once, and leaving the block raises LeaseLost.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
@@ -65,19 +61,16 @@ class LockCalls(Client):
         """
         request, count = post("locks/release", paths=path_list(paths), force=force), 0
         while True:
-            with _features.PATH_LOCKS.required():
-                answer = await self._send(request)
+            answer = await self._send(request)
             count += answer.get("unlocked", 0)
             if not answer.get("has_more"):
                 break
         others = [PathLock.parse(row) for row in answer.get("locks", ())]
-        if others and self._raises:
+        if others:
             message = f"unlock has ended {count} locks, but {others[0].holder} still holds {others[0].path!r}"
             hint = "name only your own paths, or pass force=True as an orchestrator or an operator"
             raise Refused.make("held", message, hint, unlocked=count, locks=answer["locks"])
-        if others:
-            log.warning("unlock has left the locks of others, such as that of %s", others[0].holder)
-        return Unlocked(json=answer, count=count, held_by_others=others)
+        return Unlocked(json=answer, count=count)
 
     async def locks(
         self, *paths: str | PurePath, holder: str | None = None, waiting: bool = False
@@ -87,6 +80,5 @@ class LockCalls(Client):
         With `waiting`, iterate over the requests that wait for a lock instead.
         """
         request = get("locks", path=path_list(paths), holder=holder)
-        with _features.PATH_LOCKS.required():
-            async for row in self._rows(request, "waiting" if waiting else "locks"):
-                yield PathLock.parse(row)
+        async for row in self._rows(request, "waiting" if waiting else "locks"):
+            yield PathLock.parse(row)

@@ -5,12 +5,11 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 from typing import Self
 
-from . import _features
 from ._client import Client
 from ._engine import log
 from ._errors import RateLimited, Unavailable
 from ._records import Object, Record
-from ._request import Request, get
+from ._request import get
 
 FOLLOW_EVERY = 0.3  # Output makes no events, so there is nothing to watch.
 _UNFINISHED = ("ready", "delayed", "blocked", "held")
@@ -88,7 +87,7 @@ class LogCalls(Client):
 
         That is the newest attempt, unless `attempt` gives the number of another.
         """
-        return Log.parse(await self._read_attempts(get("logs", key=key, attempt=attempt)))
+        return Log.parse(await self._send(get("logs", key=key, attempt=attempt)))
 
     async def follow_logs(self, key: str, *, attempt: int | None = None) -> AsyncIterator[LogPiece]:
         """Iterate over an item's output as it comes, until the item is done, parked or cancelled.
@@ -119,16 +118,12 @@ class LogCalls(Client):
 
     async def sums(self, pattern: str) -> dict[str, float]:
         """Add up what jobs have counted, in all attempts at the items of a pattern that are on the board."""
-        return dict((await self._read_attempts(get("queue", pattern=pattern, sums=True)))["sums"])
-
-    async def _read_attempts(self, request: Request) -> Object:
-        with _features.LOGS.required():
-            return await self._send(request)
+        return dict((await self._send(get("queue", pattern=pattern, sums=True)))["sums"])
 
     async def _next_page(self, key: str, **position: int) -> Log:
         while True:
             try:
-                return Log.parse(await self._read_attempts(get("logs", key=key, **position)))
+                return Log.parse(await self._send(get("logs", key=key, **position)))
             except (Unavailable, RateLimited) as error:
                 log.warning("following the log of %s goes on after an error: %s", key, error)
                 await self._run(asyncio.sleep(1))

@@ -17,7 +17,7 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
     # `found_any` says that the pattern has matched an item.
     # `waits` says that the caller is a worker, which will wait for items.
     is_whole_level = pattern.endswith("/*")
-    may_mean_folder = session.config.strict and not found_any and not pattern.endswith("**")
+    may_mean_folder = not found_any and not pattern.endswith("**")
     if not (is_whole_level or may_mean_folder):
         return
     with suppress(Error, TimeoutError):  # A board without nested keys refuses, and needs no warning.
@@ -32,7 +32,7 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
 
 async def warn_of_nested_keys(session: Session, pattern: str) -> None:
     """Warn of nested keys for a pattern such as "*" or "user*", which in Redis would match keys of any depth."""
-    if session.config.strict and re.fullmatch(r"[^/*]*\*", pattern):
+    if re.fullmatch(r"[^/*]*\*", pattern):
         await warn_of_keys_below(session, pattern)
 
 

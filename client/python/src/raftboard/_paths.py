@@ -29,6 +29,16 @@ def path_list(paths: Paths) -> list[str]:
     return [unicodedata.normalize("NFC", name) for name in [*names, *targets.values()]]
 
 
+def check_lockable(paths: Iterable[str]) -> None:
+    """Refuse a path whose lock would not exclude those who lock the files that it stands for."""
+    for path in paths:
+        if "*" in path:
+            raise ValueError(f"a lock has no wildcards, so {path!r} would lock no file: lock the directory")
+        if os.path.isabs(path) and (top := _work_tree()) and (real := Path(os.path.realpath(path))).is_relative_to(top):
+            inside = real.relative_to(top).as_posix()
+            raise ValueError(f"others lock {path!r} by its path from the repository's top: write {inside!r}")
+
+
 def cleaned(path: str) -> str:
     """Spell a path as the board does. POSIX keeps two leading slashes, and the board does not."""
     return posixpath.normpath(path).replace("//", "/")

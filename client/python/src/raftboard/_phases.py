@@ -11,10 +11,9 @@ from ._engine import now
 from ._holding import Hold
 from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
-from ._refusals import checked, checked_grant, refused
+from ._refusals import check_granted, checked, refused
 from ._request import Request, get, post
 from ._session import Session
-from ._unseen import answer_of
 from ._watch import POLL_TIME
 
 MAX_INPUTS = 64
@@ -49,10 +48,10 @@ class PhaseClaim(Claim):
 
 
 class AsyncPhaseLock(AsyncGrant):
-    """The lock of a phase, which is renewed in the background. On a strict board it is always true."""
+    """The lock of a phase, which is renewed in the background."""
 
     def __init__(self, board: "PhaseCalls", claim: PhaseClaim) -> None:
-        super().__init__(claim.answer, claim.holds[0] if claim.holds else None, board._run)
+        super().__init__(claim.answer, claim.holds[0], board._run)
         self._board, self._claim = board, claim
         self._version_read = self.version
 
@@ -62,16 +61,13 @@ class AsyncPhaseLock(AsyncGrant):
         result = await self._board._write(
             await self._request("write", patch=patch, version_read=version, delete_keys=delete_keys)
         )
-        # Reading `result.outcome` would count as the caller's look at the result, and suppress the warning about an
-        # ignored refusal. `answer_of` does not.
-        if answer_of(result)["outcome"] == "ok":
-            self._version_read = result.version
+        self._version_read = result.version
         return result
 
     async def complete(self) -> Result:
         """Complete the phase, which ends the lock. It raises Refused while expected keys are missing."""
         request = await self._request("complete")
-        return checked(await self._run(self._held.finish(request, "done")), self._board._raises)
+        return checked(await self._run(self._held.finish(request, "done")))
 
     async def _request(self, verb: str, **body: Any) -> Request:
         generation = self._held.grant["generation"]
@@ -95,7 +91,7 @@ class PhaseCalls(Client):
         async for row in self._rows(get("phases"), "phases"):
             yield row
 
-    async def read_phase(self, phase: str, *, wait: float = 0) -> Phase | None:
+    async def read_phase(self, phase: str, *, wait: float = 0) -> Phase:
         """Read a phase, or with `wait`, wait for its completion. It raises Refused if the phase is not ready.
 
         Without `wait`, its owner and supervisors also get an unfinished phase.
@@ -109,9 +105,7 @@ class PhaseCalls(Client):
                     self._session.phases_read[phase] = answer["version"]
                 return Phase.parse(answer)
             if now() >= deadline:
-                if self._raises:
-                    raise refused(answer, f"wait longer with board.read_phase({phase!r}, wait=SECONDS)")
-                return None
+                raise refused(answer, f"wait longer with board.read_phase({phase!r}, wait=SECONDS)")
 
     async def write_phase(
         self, phase: str, patch: Object, *, version_read: int, delete_keys: Sequence[str] = (), complete: bool = False
@@ -143,7 +137,7 @@ class PhaseCalls(Client):
             )
         )
         is_as_asked = strategy == "escalate" and answer["outcome"] == "escalated"
-        return Result.parse(answer) if is_as_asked else checked(answer, self._raises)
+        return Result.parse(answer) if is_as_asked else checked(answer)
 
     async def detect_conflict(self, phase: str, *, version_read: int, keys: Sequence[str] = ()) -> ConflictCheck:
         """Check whether a write of `keys`, or of every key, would conflict. This changes nothing."""
@@ -176,8 +170,8 @@ class PhaseCalls(Client):
         claim = PhaseClaim(self._session, phase, ttl)
         async with claim.scope(self._run):
             await self._run(claim.acquire())
-            with checked_grant(claim.answer, self._raises):
-                yield AsyncPhaseLock(self, claim)
+            check_granted(claim.answer)
+            yield AsyncPhaseLock(self, claim)
 
     async def _inputs(self, phase: str) -> list[Object]:
         """List the versions of the phases that this client has read, so that the board can tell when `phase` is stale.

@@ -3,9 +3,8 @@
 from collections.abc import Sequence
 from typing import Any
 
-from . import _features
 from ._backlog import Item, asking, item_json
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._errors import LeaseLost, UnknownOutcome
 from ._job_posts import between_waits, child_members, lease_of_job, lease_of_parent, name_call, was_ended_by_job
 from ._lease import ItemGrant, handle_of
@@ -28,6 +27,7 @@ class PostCalls(WaitCalls):
         after: Sequence[str] = (),
         assignee: str | None = None,
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
@@ -42,9 +42,11 @@ class PostCalls(WaitCalls):
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         handle = handle_of(lease)
         child = child or ask is not None
-        async with between_waits(self._session, self._run, handle, child):
+        async with between_waits(self._session, self._run, handle):
             handle = lease_of_parent(self._session, handle) if child else handle
-            posted = await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child, ask=ask)
+            posted = await self._post_unnamed(
+                item, attach, hidden, progress, handle, idempotency_key, child=child, ask=ask
+            )
         return posted.key
 
     async def post_and_wait(
@@ -59,6 +61,7 @@ class PostCalls(WaitCalls):
         after: Sequence[str] = (),
         assignee: str | None = None,
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
@@ -72,13 +75,16 @@ class PostCalls(WaitCalls):
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         handle = handle_of(lease)
         async with between_waits(self._session, self._run, handle):
-            posted = await self._post_unnamed(item, attach, progress, handle, idempotency_key, needs_result=True)
+            posted = await self._post_unnamed(
+                item, attach, hidden, progress, handle, idempotency_key, needs_result=True
+            )
         return await self._await_result(posted.key, deadline, since=posted.rev or None)
 
     async def _post_unnamed(
         self,
         item: Item,
         attach: Attach,
+        hidden: Hidden,
         progress: Progress | None,
         lease: str | None,
         idempotency_key: str | None,
@@ -90,7 +96,7 @@ class PostCalls(WaitCalls):
         session = self._session
         body = asking(item_json(item), ask)
         body["to"] = body.pop("key")
-        if attach and (files := await self._attach(attach, progress)):
+        if attach and (files := await self._attach(attach, hidden, progress)):
             body["attachments"] = files
         # `call` is a name by which the board recognizes this post when a later attempt of the job repeats it.
         if idempotency_key:
@@ -105,15 +111,14 @@ class PostCalls(WaitCalls):
             body |= child_members(session, handle)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
-            with _features.NAMED_ITEMS.required():
-                return checked(await self._send(request), strict=True)
+            return checked(await self._send(request))
         except LeaseLost:
             if lease is not None or idempotency_key or not was_ended_by_job(handle):
                 raise
             # The job has ended its lease without waiting for this post, so nobody would see the error.
             # Post the item without a lease instead.
             return await self._post_unnamed(
-                item, attach, progress, lease="", idempotency_key=None, needs_result=needs_result
+                item, attach, hidden, progress, lease="", idempotency_key=None, needs_result=needs_result
             )
         except UnknownOutcome as error:
             if handle and call and error.idempotency_key:

@@ -1,19 +1,12 @@
-"""Builds the requests that give an item back for later.
-
-A hook or an older cluster may refuse a detail of such a request, such as its reason or the pause of the worker. The
-request is then sent again without that detail, so that the item loses no attempt.
-"""
+"""Builds the requests that give an item back for later."""
 
 from dataclasses import replace
 
-from . import _features
 from ._attempt_log import AttemptLog
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error
-from ._records import Object, decode, encode, given, millis
+from ._records import decode, encode, millis
 from ._request import Request, post
-
-NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
 
 
 def release_later(
@@ -48,21 +41,9 @@ def release_until_budget(attempt_log: AttemptLog) -> Request:
     return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
 
 
-def plainer_release(request: Request, refusal: Error) -> Request | None:
-    """Return the release without the members that a hook or an older cluster has refused, or None if it has none."""
-    old_node = _features.RELEASE_DETAILS.is_missing(refusal)
-    if not request.path.endswith("/release"):
+def without_rejected_reason(request: Request, refusal: Error) -> Request | None:
+    """If a hook may have rejected the reason of a release, return the release without it, which saves the attempt."""
+    if refusal.json.get("field") != "hook" or not request.path.endswith("/release"):
         return None
-    sent = decode(request.body)
-    if "disk_limit" in sent and _features.DISK_LIMITS.is_missing(refusal):
-        return replace(request, body=encode(_without(sent, "disk_limit")))
-    if not (old_node or refusal.json.get("field") == "hook"):
-        return None
-    body = _without(sent, "reason", "keeps_output") if old_node else _without(sent, "reason")
-    if old_node and "pause_worker_ms" in body:  # The item is delayed for that time instead.
-        body["retry_after_ms"] = max(body.get("retry_after_ms", 0), body.pop("pause_worker_ms"))
-    return None if body == sent else replace(request, body=encode(body))
-
-
-def _without(body: Object, *names: str) -> Object:
-    return given(**{name: value for name, value in body.items() if name not in names})
+    body = decode(request.body)
+    return replace(request, body=encode(body)) if body.pop("reason", None) else None

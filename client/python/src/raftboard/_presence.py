@@ -12,15 +12,14 @@ import socket
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
-from . import _features
 from ._engine import PARTING_TIME, log, now
 from ._errors import Error
 from ._paused_slots import PausedSlots
 from ._records import Object, given
 from ._request import Request, get, post
-from ._retrying import warn_of_ride_out
+from ._retrying import warn_of_held_back
 from ._session import Session
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
@@ -29,16 +28,14 @@ MAX_RETIRED = 64  # The worker remembers so many retired loops in order to close
 
 
 class Presence:
-    def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
+    def __init__(self, session: Session, pattern: str, draining: Callable[[], bool]) -> None:
         self._session, self._draining = session, draining
-        # The worker's options that the board acts on. This is emptied if the cluster is too old to accept them.
-        self.policy: Object = {}
+        self.policy: Object = {}  # The worker's options that the board acts on.
         self._process: Object = {
             "host": re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname())[:64],
             "pid": os.getpid(),
             "worker_id": secrets.token_hex(12),
             "pattern": pattern,
-            "backs_off_alone": back_off_alone,
         }
         self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
         self._paused_slots = PausedSlots()
@@ -54,35 +51,11 @@ class Presence:
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
         """Open a loop, or renew the one that has this nonce, and return its id.
 
-        The nonce is a random name that the client chooses. An older cluster is told less about the worker.
+        The nonce is a random name that the client chooses.
         """
         self._renewer = self._renewer or asyncio.create_task(self._renewal_loop())
-        process = self._process | given(slot=slot)
-        if self.policy:
-            policy = self.policy | {"draining": self._draining()}
-            full = process | {"policy": policy}
-            try:
-                return str((await self._session.send(post("loops", nonce=nonce, label="work", process=full)))["loop"])
-            except Error as error:
-                if not _features.WORKER_POLICY.is_missing(error):
-                    raise
-                if "finishes_work" in policy and _features.FINISHES_WORK.is_missing(error):
-                    self.policy.pop("finishes_work", None)
-                    return await self.open_loop(nonce, slot)
-                if self.policy.get("retry_for_ms"):
-                    hint = f"{_features.RETRY_FOR.upgrade_hint}, or leave out retry_for"
-                    message = f"retry_for needs {_features.RETRY_FOR.requirement}"
-                    raise Error.make("not_active", message, hint) from error
-            if self.policy.get("ride_out_ms"):
-                log.warning(
-                    "ride_out needs feature level 5, so an outage can park items: "
-                    "upgrade all nodes, and then restart this worker"
-                )
-            self.policy = {}
-        request = post("loops", nonce=nonce, label="work", process=process)
-        # If a node is too old to take `process`, the request is sent again without it.
-        request = replace(request, plainer=lambda _: post("loops", nonce=nonce, label="work").body)
-        return str((await self._session.send(request))["loop"])
+        process = self._process | given(slot=slot, policy=self.policy | {"draining": self._draining()})
+        return str((await self._session.send(post("loops", nonce=nonce, label="work", process=process)))["loop"])
 
     async def _renewal_loop(self) -> None:
         """Renew the loop of the whole worker, because that of a slot falls silent during a long job."""
@@ -117,7 +90,7 @@ class Presence:
         log.warning("%s: check this machine and the services that its jobs call", answer["message"])
         if why == "riding_out":
             with suppress(Error):  # The claims report an outage.
-                warn_of_ride_out(await self._session.send(get("workers", pattern=self._process["pattern"])))
+                warn_of_held_back(await self._session.send(get("workers", pattern=self._process["pattern"])))
 
     def note_success(self, slot: int | None) -> None:
         self._told_of.clear()

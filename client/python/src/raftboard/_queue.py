@@ -5,15 +5,14 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
-from . import _features
 from ._backlog import Item, Posted, asking, item_json, prepare
 from ._backlog_check import check_backlog
 from ._block import claim_block
 from ._causes import StopWork, Suspended, SuspendedProgram
-from ._claiming import AdoptedClaim, BorrowedClaim, Claim
+from ._claiming import AdoptedClaim, BorrowedClaim, Claim, attempt_limit
 from ._client import Client
 from ._config import setting
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome
 from ._inherited import inherited_grant
@@ -23,21 +22,13 @@ from ._job_stopping import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, given, millis
-from ._refusals import checked_grant, refused
+from ._refusals import check_granted, refused
 from ._request import Request, get
 from ._rules import Counts
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
-from ._unseen import NoLeases, warn_unless_seen
 from ._work_options import Flag, WorkOptions
 from ._worker import Worker
-
-
-def _feature_of_post(child: bool, accept_identical: bool = False) -> _features.Feature:
-    """Return the newest feature that a post may use."""
-    if child:
-        return _features.CHILDREN
-    return _features.IDENTICAL_POSTS if accept_identical else _features.ITEM_OPTIONS
 
 
 class QueueCalls(Client):
@@ -52,6 +43,7 @@ class QueueCalls(Client):
         after: Sequence[str] = (),
         assignee: str | None = None,
         attach: Attach = (),
+        hidden: Hidden = None,
         progress: Progress | None = None,
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
@@ -61,7 +53,7 @@ class QueueCalls(Client):
     ) -> Result:
         """Post one item, or raise Conflict if the key exists. `Item` explains the options.
 
-        With a handle in `lease`, the item is posted only while you hold that lease. `upload` explains `progress`.
+        With a handle in `lease`, the item is posted only while you hold that lease. See `upload` for `progress`.
         With `accept_identical`, it is no conflict if the item exists with the same value, files and options.
 
         A job passes `child=True` for an item that it will wait for. The board keeps that item until the job's own has
@@ -73,20 +65,16 @@ class QueueCalls(Client):
         members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
         body = encode(members)
         handle = handle_of(lease)
-        feature = _feature_of_post(child, accept_identical)
         # In a job, this keeps a wait from suspending the job in the middle of the post.
-        async with between_waits(self._session, self._run, handle, child):
+        async with between_waits(self._session, self._run, handle):
             if child:
                 handle = lease_of_parent(self._session, handle)
                 members |= child_members(self._session, handle)
                 body = encode(members)
             query = {"lease": handle}
-            if attach and (files := await self._attach(attach, progress)):
+            if attach and (files := await self._attach(attach, hidden, progress)):
                 body = encode(members | {"attachments": files})
-            with feature.required():
-                answer = await self._send(Request("POST", "items", body, query, key=idempotency_key or None))
-            # A job that overlooked the refusal of its child would wait for another job's item.
-            return self._checked(answer, must_raise=child)
+            return await self._write(Request("POST", "items", body, query, key=idempotency_key or None))
 
     async def post_all(
         self,
@@ -109,7 +97,7 @@ class QueueCalls(Client):
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
         handle, listed = handle_of(lease), list(items)
-        async with between_waits(self._session, self._run, handle, child):
+        async with between_waits(self._session, self._run, handle):
             handle = lease_of_parent(self._session, handle) if child else handle
             posted = await self._post_list(listed, wait, handle, progress, child)
         posted._keys = [item.key for item in listed]
@@ -134,14 +122,14 @@ class QueueCalls(Client):
                     row["attachments"] = references(await upload)
             try:
                 request = Request("POST", "items", encode(body | of_children), {"lease": lease})
-                return await self._post_batch(request, wait, _feature_of_post(child))
+                return await self._post_batch(request, wait)
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):
                     raise
                 # An item whose upload was skipped has been purged meanwhile, so the board needs its files after all.
                 return await post_with_files(body, skip_posted=False)
 
-        total = Posted()
+        total, different = Posted(), 0
         for body in backlog.requests:
             try:
                 answer = await post_with_files(body, skip_posted=True)
@@ -156,22 +144,18 @@ class QueueCalls(Client):
                 raise
             total.posted += answer["posted"]
             total.existing += answer["existing"]
-            total.different += answer["different"]
-            total.restored += answer.get("restored", 0)
-        if total.different:
-            message = f"{total.different} of the items exist with other values, which stay; {total.posted} were posted"
-            if self._raises:
-                hint = "give those items new keys, or change them with board.edit(key, value=...)"
-                raise Conflict.make("conflict", message, hint, **vars(total))
-            warn_unless_seen(total, f"nothing looked at `different` in the result of post_all: {message}")
+            different += answer["different"]
+        if different:
+            message = f"{different} of the items exist with other values, which stay; {total.posted} were posted"
+            hint = "give those items new keys, or change them with board.edit(key, value=...)"
+            raise Conflict.make("conflict", message, hint, **vars(total), different=different)
         return total
 
-    async def _post_batch(self, request: Request, wait: float, feature: _features.Feature) -> Object:
+    async def _post_batch(self, request: Request, wait: float) -> Object:
         deadline, failures = now() + wait, 0
         while True:
             try:
-                with feature.required():
-                    answer = await self._send(request)
+                answer = await self._send(request)
             except Error as error:
                 if error.code != "limit_board_bytes" or now() >= deadline:
                     raise
@@ -179,7 +163,7 @@ class QueueCalls(Client):
                 failures += 1
                 continue
             if answer["outcome"] != "ok":
-                raise refused(answer) if self._raises else Error(answer)
+                raise refused(answer)
             return answer
 
     @claim_block
@@ -198,7 +182,7 @@ class QueueCalls(Client):
 
         If nothing is granted within `wait` seconds, it raises NotGranted. Leaving the
         block releases an unfinished item, or fails it after an exception. If the lease was lost
-        meanwhile, leaving raises LeaseLost. With `max_attempts`, which needs feature level 3, the board
+        meanwhile, leaving raises LeaseLost. With `max_attempts`, the board
         parks the item if that attempt or a later one ends without a result or a refund. The attempt fails
         `time_limit` seconds after the grant, however often it is renewed.
 
@@ -215,13 +199,14 @@ class QueueCalls(Client):
             next=next,
             ttl_ms=millis(ttl),
             takeover=takeover,
-            max_attempts=max_attempts or None,
+            max_attempts=attempt_limit(max_attempts),
             time_limit_ms=millis(time_limit) or None,
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            with checked_grant(claim.answer, self._raises), writes_under(claim.holds):
-                yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
+            check_granted(claim.answer)
+            with writes_under(claim.holds):
+                yield leases[0]
 
     @claim_block
     async def claim_all(
@@ -231,8 +216,9 @@ class QueueCalls(Client):
         claim = Claim(self._session, keys=keys, ttl_ms=millis(ttl))
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            with checked_grant(claim.answer, self._raises), writes_under(claim.holds):
-                yield leases or NoLeases(claim.answer)
+            check_granted(claim.answer)
+            with writes_under(claim.holds):
+                yield leases
 
     @claim_block
     async def adopt(self, handle: str | None = None) -> AsyncIterator[AsyncLease]:
@@ -255,11 +241,11 @@ class QueueCalls(Client):
         try:
             async with claim.scope(self._run):
                 lease = (await self._acquire(claim, 0))[0]
-                if lease and isinstance(claim, BorrowedClaim):
+                if isinstance(claim, BorrowedClaim):
                     # RAFTBOARD_RELEASE_PARKS=false says that only failures count against the limit on attempts of the
                     # worker that started this program. With worker_limit set, a release ignores that limit.
                     lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
-                    lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
+                    lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"), setting(None, "HIDDEN"))
                 with writes_under(claim.holds):
                     yield lease
         except Suspended as suspended:
@@ -286,14 +272,13 @@ class QueueCalls(Client):
         stop: Flag | None = None,
         drain_timeout: float | None = None,
         time_limit: float | None = None,
-        back_off_alone: bool = False,
-        ride_out: float | None = None,
         keep_failed: bool = False,
+        hidden: Hidden = None,
         capture_output: bool = False,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
-        On a strict board, a queue's name such as "emails" stands for the pattern "emails/**".
+        A queue's name such as "emails" stands for the pattern "emails/**".
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
@@ -303,12 +288,14 @@ class QueueCalls(Client):
 
         With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked
         when two limits are both reached: it has used `max_attempts`, and its pauses add up to `retry_for` seconds.
-        If a worker dies or a result is rejected, `max_attempts` alone decides. `retry_for` is at most a day and needs
-        feature level 6. It excludes `max_attempts=1`, `retry_after` and `ride_out`, and turns `max_attempts=0` into 3.
+        If a worker dies or a result is rejected, `max_attempts` alone decides. `retry_for` is at most a day.
+        It excludes `max_attempts=1` and `retry_after`, and turns `max_attempts=0` into 3.
 
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts. If the cluster
         has no store, `until_empty` finishes the other items, and raises an error that is both Stuck and NotDone.
+        Hidden files there park the item, unless `hidden` is "include" or "skip". This machine keeps such output, so
+        after a retry a worker with that option stores it without running the job again.
 
         Jobs are separate agents, each bound to its item, unless the client has an `agent`
         or a `parent_agent`. Each has its own inbox, its own views of shared files, and locks that end with it.
@@ -322,13 +309,10 @@ class QueueCalls(Client):
         `interrupt`: each job then has its own thread, and a stopped one gets Interrupted as soon as its current call
         returns. That needs CPython, and like Ctrl-C it may leave shared data half changed.
 
-        Without `retry_for`, the board guesses whether there is an outage. While all workers fail, it holds back the
-        last attempt of each item for `ride_out` seconds, and the workers back off. By default it does so only once five
-        different items have failed. The default time equals the time for which the worker had been succeeding, or a
-        tenth of that with `until_empty`, and is at most 30 minutes.
-
-        A worker that keeps failing also backs off while another worker of the queue is healthy, and so leaves the items
-        to that one. With `back_off_alone`, it keeps backing off until a job succeeds, even if no other worker is there.
+        Without `retry_for`, the board guesses whether there is an outage. Once five different items have failed on all
+        workers, it holds back the last attempt of each, and the workers back off. That lasts as long as the worker had
+        been succeeding, or a tenth of that with `until_empty`, and at most 30 minutes. A worker that keeps failing also
+        backs off while another worker of the queue is healthy, and so leaves the items to that one.
 
         With `keep_failed`, `download("KEY@failed", ...)` fetches the `output_dir` of the last attempt that failed.
         With `capture_output`, what a job writes to `sys.stdout` and `sys.stderr` also goes to its attempt's log.
@@ -341,19 +325,13 @@ class QueueCalls(Client):
         thread, and wait for native code that runs there. Jobs that still run `drain_timeout` seconds after the stop
         began are stopped, their items are given back, and `work` returns. An async worker gives all items back
         when it is cancelled. An item that is given back uses no attempt.
-
-        A worker of a board that is not strict, from `Board()` or `AsyncBoard()`, differs. It has no default for
-        `max_attempts` unless it has `retry_for`, and it retries a result that is not JSON. If the client's workers
-        together run only one job at a time, that job acts as the client's own agent. On Ctrl-C the worker interrupts
-        one job, finishes the others and raises. On SIGTERM, unless the program has a handler, it gives its items back
-        and ends the process.
         """
         options = WorkOptions.from_arguments(locals())
 
         async def checked(lease: AsyncLease) -> Any:
             result = function(lease)
             if not inspect.isawaitable(result):
-                raise StopWork("AsyncBoard.work needs an async function: use Board, from connect(), for a plain one")
+                raise StopWork("AsyncBoard.work needs an async function: use connect() for a plain one")
             with lease._held.attempt_log.capturing(capture_output):
                 return await run_until_halted(result, lease._held)
 
@@ -367,16 +345,14 @@ class QueueCalls(Client):
 
     async def steps(self, key: str, *, prefix: str | None = None, values: bool = True) -> AsyncIterator[Step]:
         """Iterate over the stored steps of an item, sorted by name. A done item has none."""
-        with _features.STEPS.required():
-            async for row in self._rows(get(f"steps/{key}", prefix=prefix, values=values), "steps"):
-                yield Step.parse(row)
+        async for row in self._rows(get(f"steps/{key}", prefix=prefix, values=values), "steps"):
+            yield Step.parse(row)
 
     async def counts(self, pattern: str) -> dict[str, int]:
         """Count the items that are ready, delayed, blocked, held, parked and done, and the cancelled ones if any."""
         pattern = await self._run(queue_pattern(self._session, pattern))
         counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
-        is_doubtful = self._session.config.strict and not any(counts.values())
-        if is_doubtful and pattern not in self._session.counted_empty:
+        if not any(counts.values()) and pattern not in self._session.counted_empty:
             self._session.counted_empty.append(pattern)
             log.warning("no item matches %s, so all its counts are 0", pattern)
         return counts

@@ -1,4 +1,4 @@
-"""Lets a strict board take a queue's name, such as "emails", in place of the pattern "emails/**"."""
+"""Lets a call take a queue's name, such as "emails", in place of the pattern "emails/**"."""
 
 from ._patterns import may_overlap
 from ._request import get
@@ -7,12 +7,12 @@ from ._snippets import for_caller
 
 
 def may_name_queue(session: Session, name: str) -> bool:
-    if session.config.strict and isinstance(name, list | tuple | set):
+    if isinstance(name, list | tuple | set):
         advice = for_caller("`[board.result(key) for key in keys]`", session.config.is_async)
         raise TypeError(f"give one queue or pattern, not a list: for the results of some keys, write {advice}")
     is_plain = bool(name) and "*" not in name
     is_name = "/" not in name or name.endswith("/")
-    return session.config.strict and is_plain and is_name
+    return is_plain and is_name
 
 
 async def queue_pattern(session: Session, name: str) -> str:
@@ -31,7 +31,7 @@ async def pattern_in_key(session: Session, key: str) -> str | None:
 
     A key that ends in a slash stands for none, because it may come from f"emails/{name}" with an empty name.
     """
-    if not session.config.strict or key.endswith("/"):
+    if key.endswith("/"):
         return None
     pattern = await queue_pattern(session, key)
     return pattern if "*" in pattern else None

@@ -7,7 +7,6 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Self
 
 from ._guesses import Guiding
-from ._unseen import Observed
 from ._values import to_json
 
 Object = dict[str, Any]
@@ -67,8 +66,8 @@ class Record(Guiding):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Result(Record, Observed):
-    """The answer to a write. It is true if the outcome is "ok". A strict board raises Refused for other outcomes."""
+class Result(Record):
+    """The answer to a write. It is false only as the `result` of a Refused error."""
 
     outcome: str
     key: str = ""

@@ -1,37 +1,25 @@
-"""Handles outcomes other than "ok". A strict board raises them, with a hint that names Python calls."""
-
-from contextlib import AbstractContextManager, nullcontext
+"""Raises the outcomes other than "ok", with a hint that names Python calls."""
 
 from ._errors import Conflict, NotGranted, Refused
 from ._hints import replace_hint
 from ._records import Object, Result
-from ._unseen import warn_unless_seen, warning_unless_seen
 
 
-def checked(answer: Object, strict: bool, hint: str = "") -> Result:
-    """Return the result of a write.
-
-    With `strict`, a refusal is raised. Otherwise it is returned, and is logged later if the caller never looks at it.
-    """
-    result = Result.parse(answer)
+def checked(answer: Object, hint: str = "") -> Result:
+    """Return the result of a write, or raise its refusal."""
     if answer["outcome"] != "ok":
-        error = refused(answer, hint)
-        if strict:
-            raise error
-        warn_unless_seen(result, f"a write was refused, and nothing looked at its result: {error.message}")
-    return result
+        raise refused(answer, hint)
+    return Result.parse(answer)
 
 
-def checked_grant(answer: Object, strict: bool, hint: str = "") -> AbstractContextManager[None]:
-    """Like `checked`, around the block of a claim or a lock."""
+def check_granted(answer: Object, hint: str = "") -> None:
+    """Like `checked`, for a claim or a lock."""
     if answer["outcome"] == "ok":
-        return nullcontext()
+        return
     message = answer.get("message") or "the wait is over, and nothing was granted"
     if answer.get("locks"):
         message = f"the lock was not granted, because {who_is_in_the_way(answer)}"
-    if strict:
-        raise NotGranted(answer | {"message": message, "hint": hint or _phase_hint(answer) or _claim_hint(answer)})
-    return warning_unless_seen(answer, f"a `with` block runs without its claim or lock: {message}")
+    raise NotGranted(answer | {"message": message, "hint": hint or _phase_hint(answer) or _claim_hint(answer)})
 
 
 def refused(answer: Object, hint: str = "") -> Refused:

@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import islice
 
-from . import _features
 from ._attempt_log import AttemptLog, Report
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
@@ -21,8 +20,7 @@ REPORT_EVERY = 1.0
 # commit, so it is not sent at once.
 ADDITIONS_EVERY = 0.1
 WHILE_OFF_EVERY = 10.0  # A board that keeps no output gets a report this often, to show when a job last printed.
-# What the cluster has refused is tried again after so long. It may have been upgraded, or have begun to keep output.
-TRY_AGAIN_AFTER = 60.0
+TRY_AGAIN_AFTER = 60.0  # A board that keeps no output is offered some again after so long.
 GIVE_UP_AFTER = 600.0  # In an outage, the log of an ended attempt is dropped after so long, unless counts are unsent.
 LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
 MAX_REPORTS = 1024
@@ -42,8 +40,6 @@ class Reporter:
         self._hurried = False
         self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
         self._logs_off_at = -math.inf  # When the board last said that it keeps no output.
-        self._unsupported_at = -math.inf  # When it last said that it takes no reports at all.
-        self._old_node_at = -math.inf  # When an older node last refused something: see `has_old_node`.
         self._warned: set[str] = set()
 
     def add(self, attempt_log: AttemptLog) -> None:
@@ -93,31 +89,7 @@ class Reporter:
 
     def last_reports(self, attempt_logs: Iterable[AttemptLog]) -> list[Report]:
         """Make the reports that go with a request which ends these attempts."""
-        if now() - self._unsupported_at < TRY_AGAIN_AFTER:
-            return []
         return self._make_reports([each for each in attempt_logs if each.has_last_report], MOST_BYTES, ending=True)
-
-    @property
-    def has_old_node(self) -> bool:
-        """Whether a node before 0.6.0 has lately refused something that it does not know.
-
-        That is either the counts that go with a step, or a report's member `rising`, which lists the counts that can
-        only grow.
-        """
-        return now() - self._old_node_at < TRY_AGAIN_AFTER
-
-    def note_old_node(self) -> None:
-        self._old_node_at = now()
-
-    def drop_rising(self, reports: Iterable[Report], refusal: Error) -> bool:
-        """Make reports fit for the older node that has refused them, and return whether that has changed any."""
-        if not _features.RISING_COUNTS.is_missing(refusal):
-            return False
-        newer = [report for report in reports if "rising" in report.json]
-        for report in newer:
-            del report.json["rising"]
-            self.note_old_node()
-        return bool(newer)
 
     def is_unanswered(self, attempt_log: AttemptLog) -> bool:
         return attempt_log in self._unanswered
@@ -142,9 +114,7 @@ class Reporter:
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
         for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
             share = min(room // (len(attempt_logs) - len(reports)), attempt_log.unsent_bytes)
-            reports.append(
-                attempt_log.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending)
-            )
+            reports.append(attempt_log.report(share, with_data=with_data, ending=ending))
             room -= share
         return reports
 
@@ -160,7 +130,7 @@ class Reporter:
             reports = self._make_reports(list(islice(due, MAX_REPORTS)), self._room)
             self._unanswered = {report.attempt_log for report in reports}
             try:
-                if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
+                if reports:
                     await self._post(reports)
             except (Unavailable, RateLimited):  # No warning is needed: the lease renewals warn of an outage.
                 old = (report for report in reports if now() - report.attempt_log.closed_at > GIVE_UP_AFTER)
@@ -184,10 +154,6 @@ class Reporter:
         filled = sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
         try:
             answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])
-        except Error as error:
-            if not self.drop_rising(reports, error):
-                raise
-            return await self._post(reports)
         finally:
             if filled and now() - began > REPORT_EVERY:
                 self._room = max(self._room // 2, LEAST_BYTES)
@@ -199,12 +165,6 @@ class Reporter:
                 self._refused(Error(row))
 
     def _refused(self, error: Error) -> None:
-        if _features.LOGS.is_missing(error):
-            self._unsupported_at = now()
-            error = Error.make("not_active", f"this needs {_features.LOGS.requirement}", _features.LOGS.upgrade_hint)
-        self.warn_once(f"the board did not take the log, progress or counts of a job: {error}", error.code)
-
-    def warn_once(self, text: str, kind: str = "") -> None:
-        if (kind or text) not in self._warned:
-            self._warned.add(kind or text)
-            log.warning("%s", text)
+        if error.code not in self._warned:
+            self._warned.add(error.code)
+            log.warning("the board did not take the log, progress or counts of a job: %s", error)

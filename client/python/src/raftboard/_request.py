@@ -4,7 +4,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._errors import Error
 from ._records import Object, encode, given
 
 
@@ -20,7 +19,7 @@ class Request:
     job_agent: str = ""  # The name of a job that acts in place of the session's agent.
     renews: float = 0  # The duration of the lease that the request renews. Such a request does not queue behind others.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
-    plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
+    smaller: Callable[[], bytes] | None = None  # Gives another body to try if this one is too large.
     piece: range | None = None  # The range of a file that it uploads or downloads. A download returns it as `data`.
 
     @property

@@ -4,7 +4,6 @@ import asyncio
 import math
 from typing import Any
 
-from . import _features
 from ._client import Client
 from ._engine import backoff, log, now
 from ._errors import Error, RateLimited, Unavailable
@@ -72,8 +71,7 @@ class WaitCalls(Client):
     async def _poll_result(self, key: str, wait: float, since: int | None) -> Object:
         request = Request("GET", f"results/{key}", query={"wait_ms": millis(wait), "since": since}, wait=wait)
         try:
-            with _features.AWAITED_RESULTS.required():
-                return await self._send(request)
+            return await self._send(request)
         except Error as error:
             error.json.setdefault("key", key)
             if error.code == "wrong_state" and (status := error.json.get("field")) in ("parked", "cancelled"):

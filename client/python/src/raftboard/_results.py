@@ -8,7 +8,6 @@ from dataclasses import dataclass, replace
 from tempfile import SpooledTemporaryFile
 from typing import Literal
 
-from . import _features
 from ._client import Client
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
@@ -27,7 +26,6 @@ class Removed(Record):
     """The number of a pattern's items that were removed, by a purge or by the setting `keep_done`.
 
     It is false if no removed item is known. The number is exact if the two bounds are equal and it is not `incomplete`.
-    Below feature level 3, the board does not count removed items.
     """
 
     at_least: int
@@ -61,8 +59,8 @@ class ResultCalls(Client):
         """Iterate over the done items, in the order of their keys or of their posting.
 
         `unfinished` adds the other items, each with its `status` and `reason`. For the order of posting,
-        all rows are first read into a temporary file. A warning is logged if items were removed.
-        A strict board also warns if it leaves out items that are not done.
+        all rows are first read into a temporary file. A warning is logged if items were removed,
+        or are left out because they are not done.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
         It also waits for items whose completion will make a trigger post to the pattern, if they exist now and can run.
@@ -75,7 +73,7 @@ class ResultCalls(Client):
         pattern = await self._run(queue_pattern(self._session, pattern))
         if wait:
             await self._await_end(pattern, wait)
-        elif self._config.strict and not unfinished:
+        elif not unfinished:
             await self._warn_of_unfinished(pattern)
         rows = self._result_rows(pattern, unfinished)
         async for row in _as_posted(rows) if order == "posted" else rows:
@@ -150,8 +148,7 @@ async def _as_posted(rows: AsyncIterator[Object]) -> AsyncIterator[Object]:
     with SpooledTemporaryFile(SPOOL_BYTES) as spool:
         places = []
         async for row in rows:
-            position = _features.posting_position(row)
-            places.append((position, spool.tell()))  # Equal positions stay in the order of keys.
+            places.append((row["posted_pos"], spool.tell()))  # Equal positions stay in the order of keys.
             pickle.dump(row, spool)
         for _, offset in sorted(places):
             spool.seek(offset)

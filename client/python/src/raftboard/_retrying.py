@@ -12,9 +12,7 @@ MAX_RETRY_FOR = 86_400
 LONGEST_PAUSE = 300
 
 
-def check_retry_for(
-    seconds: float | None, max_attempts: int | None, ride_out: float | None, retry_after: float | None
-) -> None:
+def check_retry_for(seconds: float | None, max_attempts: int | None, retry_after: float | None) -> None:
     if seconds is None:
         return
     is_number = isinstance(seconds, Real) and not isinstance(seconds, bool)
@@ -22,8 +20,6 @@ def check_retry_for(
         raise ValueError(f"retry_for must be from 0 to {MAX_RETRY_FOR} seconds, as in retry_for=1800 for 30 minutes")
     if seconds and max_attempts == 1:
         raise ValueError("retry_for tries a failed item again, which max_attempts=1 forbids: leave out max_attempts")
-    if seconds and ride_out is not None:
-        raise ValueError("retry_for already waits out an outage: leave out ride_out")
     if seconds and retry_after is not None:
         raise ValueError("under retry_for the board chooses the pauses: leave out retry_after")
 
@@ -79,12 +75,12 @@ def tell_of_overdue(holds: Iterable[Hold]) -> None:
         log.warning("%s ran out of time, and is tried again after at most %g s, unless it is now parked", what, pause)
 
 
-def warn_of_ride_out(workers: Object) -> None:
-    """Warn of items whose last attempts the board holds back because all workers fail. That is called a ride-out."""
+def warn_of_held_back(workers: Object) -> None:
+    """Warn of items whose last attempts the board holds back because all workers fail."""
     for wait in workers.get("retry_waits", ()):
         if wait["rides_out"]:
             log.warning(
-                "the ride-out holds back %s (%d in all), and ends %s; to end it now, start a worker with ride_out=0",
+                "all workers fail, so the last attempts of %s (%d in all) are held back; they begin %s at the latest",
                 wait["pattern"],
                 wait["items"],
                 _after(round(wait["ends_in_ms"] / 1000)),

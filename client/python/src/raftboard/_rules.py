@@ -7,11 +7,10 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, NamedTuple, Self
 
-from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import Error
 from ._records import Object, Record, millis
+from ._refusals import refused
 from ._request import get, post
 
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
@@ -174,7 +173,7 @@ class RuleCalls(Client):
         Other budgets stay, and "usd=none" removes one. With `fair`, the groups of keys below the pattern's prefix
         take turns to start an item.
         `per_job` estimates what one item costs a budget, in the same form: "usd=1". The board reserves that for each
-        running item, and charges it for a crash or a time limit without a report. It needs feature level 6.
+        running item, and charges it for a crash or a time limit without a report.
         """
         if all(change is None for change in (running, rate, budget, per_job, fair)):
             raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')
@@ -206,15 +205,12 @@ class RuleCalls(Client):
 
     async def rules(self, pattern: str | None = None) -> list[Rule]:
         """List all rules, or those that overlap a pattern, with the counts of their items."""
-        with _features.QUEUE_RULES.required():
-            return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
+        return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
 
     async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
-        feature = _features.COST_ESTIMATES if changes.get("per_job") else _features.QUEUE_RULES
-        with feature.required():
-            answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
+        answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
+            raise refused(answer)
         rules = [Rule.parse(rule) for rule in answer.get("rules", ())]
         for rule in rules:
             if rule.warning and rule.pattern == pattern:

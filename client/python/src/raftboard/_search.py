@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import Self
 
-from . import _features
 from ._client import Client
 from ._errors import Error
 from ._records import Invalidation, Object, Record, invalidation_in
@@ -90,8 +89,7 @@ class SearchCalls(Client):
         if size > MAX_QUERY_BYTES:  # A very long URL would be turned away before the node could say why.
             message = f"the query has {size} bytes, and the limit is {MAX_QUERY_BYTES}"
             raise Error.make("bad_request", message, "search for its most telling words", field=parameter)
-        with _features.RANKED_SEARCH.required():
-            return await self._send(replace(request, wait=self._search_wait))
+        return await self._send(replace(request, wait=self._search_wait))
 
     @property
     def _search_wait(self) -> float:

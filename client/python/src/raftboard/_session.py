@@ -15,7 +15,6 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from urllib.parse import quote, urlencode
 
-from . import _features
 from ._attempt_log import AttemptLog
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
@@ -49,7 +48,9 @@ AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
 RENEST_TIME = 60.0  # So often, a subagent opens its loop under its parent's again.
 WARN_EVERY = 60.0
 QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goes on.
+OLDEST_NODE = "0.6.0"
 
+_ROUTE_OF_SUPPORTED_NODES = "/v1/cluster/id"  # It came with OLDEST_NODE.
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
 # After these answers, another node may do better.
@@ -75,7 +76,6 @@ class Session:
         self.token = config.token
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.members = Members(config, self.credentials)
-        self.slots: dict[object, int] = {}  # The concurrency of each worker that runs.
         self.phases_read: dict[str, int] = {}  # The version of each phase that this client has read.
         self.counted_empty: deque[str] = deque(maxlen=1000)  # The patterns that were warned of for having no items.
         # For each post_to whose outcome is unknown, its lease's handle and the name of its call, by idempotency key.
@@ -141,12 +141,28 @@ class Session:
         if answer.get("code") == "unauthenticated":
             answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
+            await self._refuse_old_node(request, answer)
             if not request.path.startswith("/"):  # A path from the root may be about another board.
                 name_commands_for_room(answer, self.config.board)
-            if self.config.strict:
-                answer["hint"] = for_caller(await self._hint(answer, request), self.config.is_async)
+            answer["hint"] = for_caller(await self._hint(answer, request), self.config.is_async)
             raise refusal(answer)
         return answer
+
+    async def _refuse_old_node(self, request: Request, problem: Object) -> None:
+        """Raise if a node has refused a route or a field because it is older than this client supports.
+
+        The mistake may also be the caller's. So this asks for a route that every supported node has.
+        """
+        if not _is_unknown_to_node(problem):
+            return
+        if request.path == _ROUTE_OF_SUPPORTED_NODES:
+            message = f"the node is older than {OLDEST_NODE}, which this client needs"
+            raise Error.make("not_active", message, "upgrade every node, or install the client of the nodes' release")
+        try:
+            await self.send(get(_ROUTE_OF_SUPPORTED_NODES))
+        except Error as error:
+            if error.code == "not_active":
+                raise
 
     async def _hint(self, problem: Object, request: Request) -> str:
         if is_about_name(problem, request):
@@ -339,7 +355,7 @@ class Call:
                 if not code:
                     return answer
                 pause = backoff(rounds) if ends_round else 0
-                if self._switch_to_plainer_body(answer):
+                if code == "too_large" and self._switch_to_smaller_body():
                     continue
                 self._note_refusal(node, answer)
                 if code == "unauthenticated" and self._switch_to_new_token(token):
@@ -379,16 +395,11 @@ class Call:
         if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
             self.session.warn_of_outage(node, answer["message"])
 
-    def _switch_to_plainer_body(self, answer: Object) -> bool:
-        """Use a plainer body if the node found this one too large or too new. Return whether the body has changed."""
-        if not self.request.plainer:
+    def _switch_to_smaller_body(self) -> bool:
+        """Use the request's smaller body, and return whether it had one."""
+        if not self.request.smaller:
             return False
-        if answer["code"] != "too_large" and not _features.is_unknown_to_node(Error(answer)):
-            return False
-        plainer = self.request.plainer(Error(answer))
-        if plainer == self.request.body:
-            return False
-        self.request = replace(self.request, body=plainer)
+        self.request = replace(self.request, body=self.request.smaller(), smaller=None)
         return True
 
     def _switch_to_new_token(self, refused: str) -> bool:
@@ -522,6 +533,11 @@ def _asked_pause(error: OSError) -> float:
 def _best_store_refusal(answers: dict[Node, Object]) -> Object:
     """Prefer the answer of a node that has a store. `min` does so because False sorts before True."""
     return min(answers.values(), key=lambda answer: answer.get("field") == "no_store")
+
+
+def _is_unknown_to_node(problem: Object) -> bool:
+    is_unrouted = problem.get("field") in ("path", "method")
+    return problem["code"] == "bad_request" and (is_unrouted or problem.get("message", "").endswith('" is unknown'))
 
 
 def _hides_earlier_tries(answer: Object) -> bool:

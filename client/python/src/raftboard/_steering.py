@@ -4,13 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from . import _features
 from ._backlog import key_list
 from ._client import Client
-from ._disk import Attach
+from ._disk import Attach, Hidden
 from ._engine import log
-from ._errors import Error, Refused
+from ._errors import Refused
 from ._records import Object, Record, encode, given, millis
+from ._refusals import refused
 from ._request import Request
 from ._transfer import Progress
 
@@ -21,7 +21,7 @@ _UNCHANGED: Any = ...  # The default of `value` in `edit`. None cannot be that, 
 
 @dataclass(frozen=True, kw_only=True)
 class Steered(Record):
-    """What `cancel`, `retry` or `edit` did. It is false if selected items had to stay as they are.
+    """What `cancel`, `retry` or `edit` did. After a dry run, it is false if selected items would have to stay.
 
     `dependents` counts the items that were cancelled or redone along with the `changed` ones. `held` counts the leases
     that the call has ended, or for an edit the held items that it left alone. `forbidden` counts the items that you may
@@ -48,18 +48,6 @@ class Steered(Record):
 
     def __bool__(self) -> bool:
         return not self.left_alone
-
-
-def _newest_feature(verb: str, body: Object) -> _features.Feature:
-    if "children" in body:
-        return _features.CHILDREN
-    if "forget_steps" in body:
-        return _features.STEPS
-    if "attachments" in body:
-        return _features.ATTACHMENTS
-    if verb == "retry" and "dependents" in body:
-        return _features.REDOING_DEPENDENTS
-    return _features.STEERING
 
 
 def _warn_of_surprises(verb: str, selected: str, body: Object, answer: Object, steered: Steered) -> None:
@@ -140,6 +128,7 @@ class SteeringCalls(Client):
         assignee: str | None = None,
         value: Any = _UNCHANGED,
         attach: Attach | None = None,
+        hidden: Hidden = None,
         progress: Progress | None = None,
         reason: str = "",
         status: str | Sequence[str] | None = None,
@@ -163,7 +152,7 @@ class SteeringCalls(Client):
         if value is not _UNCHANGED:
             body["value"] = value
         if attach is not None:
-            body["attachments"] = [] if dry_run else await self._attach(attach, progress)
+            body["attachments"] = [] if dry_run else await self._attach(attach, hidden, progress)
         return await self._steer("edit", items, status, dry_run, idempotency_key, body)
 
     async def _steer(
@@ -183,10 +172,9 @@ class SteeringCalls(Client):
             return Steered.parse({"changed": 0, "dry_run": dry_run})
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
-        with _newest_feature(verb, body).required():
-            answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
+        answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
+            raise refused(answer)
         why_skipped = "they have lost their input or a prerequisite, would wait for themselves, or exceed max_rounds"
         left_alone = {
             "only their poster, an orchestrator or an operator may change them": answer.get("forbidden", 0),
@@ -197,11 +185,8 @@ class SteeringCalls(Client):
         if dry_run:
             return steered
         selected = items if isinstance(items, str) else "the given keys"
-        for why, count in left_alone.items():
-            if count and not self._raises:
-                log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
         _warn_of_surprises(verb, selected, body, answer, steered)
-        if steered.left_alone and self._raises:
+        if steered.left_alone:
             message = f"{verb} changed {steered.changed} of the items of {selected}, and left {steered.left_alone}"
             reasons = "; ".join(why for why, count in left_alone.items() if count)
             hint = f"{reasons}; catch raftboard.Refused if a part is enough"

@@ -8,11 +8,11 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
+from ._awaiting import refuse_unawaited_at_end
 from ._causes import StopWork, is_interruption, is_stray_cancellation, is_suspension
 from ._engine import Runner, engine, first
 from ._holding import Hold
 from ._step_ledger import StepCall, enclosing_calls
-from ._wait_running import refuse_unfinished_waits
 
 FINISHING_TIME = 60.0
 
@@ -23,8 +23,7 @@ async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> Asyn
     try:
         async with finishing_steps(holds, run):
             yield
-            for hold in holds():
-                refuse_unfinished_waits(hold)
+            await refuse_unawaited_at_end(holds(), run)
             _raise_fatal(holds())
     except (Exception, SystemExit) as error:
         if not (isinstance(error, StopWork) or is_interruption(error)):
@@ -55,6 +54,7 @@ async def finishing_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> A
 async def outcomes_after_steps(holds: Sequence[Hold], outcomes: Sequence[Any], run: Runner) -> list[Any]:
     """Wait for the steps of a batch's failed items. A step's fatal error replaces the outcome of its item alone."""
     items = list(zip(holds, outcomes, strict=True))
+    await refuse_unawaited_at_end([hold for hold, outcome in items if not isinstance(outcome, BaseException)], run)
     failed = [hold for hold, outcome in items if hold.steps.fatal or isinstance(outcome, BaseException)]
     await let_steps_finish(failed, run)
     return [hold.steps.fatal or outcome for hold, outcome in items]

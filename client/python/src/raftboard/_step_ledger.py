@@ -10,7 +10,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._engine import now
+from ._engine import Coro, now
 
 # Before a step runs, a read normally checks that the lease still holds. For so many seconds after the claim, or after a
 # step was stored, that check is not needed.
@@ -62,6 +62,8 @@ class StepLedger:
         self.fatal: Exception | None = None  # An error that parks the item, even if the job catches it.
         self.closed = False  # The attempt is ending or has ended, so no step may start.
         self.failures = 0  # How many steps that ran in a task of their own have raised.
+        self.entered = 0  # How many calls of `step` have begun.
+        self.not_begun: dict[Coro[Any], str] = {}  # The calls that nobody has awaited yet, each with a description.
         self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
         self.graph_runs: Counter[str] = Counter()  # By the id of the graph's thread.
@@ -80,6 +82,7 @@ class StepLedger:
         with self._lock:
             name = self._names.setdefault(text, StepName(text))
             name.shared |= name.under_way > 0
+            self.entered += 1
             name.calls += 1
             name.under_way += 1
             self._calls.add(call := StepCall(name))

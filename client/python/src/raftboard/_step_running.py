@@ -16,12 +16,12 @@ from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
 from ._errors import LeaseLost
 from ._holding import Hold
 from ._job_context import place_of_caller
+from ._lock_waiting import is_inside_lock
 from ._records import Object, decode, encode
 from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task
 from ._step_values import loss_by_refusal, loss_in, place_without_json
-from ._steps import GRAPH_PREFIX, read, report_repeat, store
-from ._strict_locks import is_inside_lock
+from ._steps import GRAPH_PREFIX, read, store
 from ._values import from_json
 
 Args = TypeVarTuple("Args")
@@ -46,7 +46,7 @@ async def run_step(
     try:
         await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
         step = _Step(hold, run, call, partial(function, *args), returns)
-        value = await (in_own_task(step.value, hold.steps, call) if _may_outlive_caller(hold, run) else step.value())
+        value = await (in_own_task(step.value, hold.steps, call) if _may_outlive_caller(run) else step.value())
         returned = True
         return value
     finally:
@@ -56,14 +56,13 @@ async def run_step(
             leave()
 
 
-def _may_outlive_caller(hold: Hold, run: Runner) -> bool:
+def _may_outlive_caller(run: Runner) -> bool:
     """Whether the step runs in a task of its own, so that it can finish after a sibling has failed.
 
-    Only a strict board does that, because programs for release 0.5.0 may rely on a step running in its caller's task.
-    A step inside a lock also stays in its caller's task, because the lock ends with the task that has taken it.
+    A step inside a lock stays in its caller's task, because the lock ends with the task that has taken it.
     """
     is_async = not isinstance(run, BlockingRunner)
-    return is_async and hold.session.config.strict and not is_inside_lock()
+    return is_async and not is_inside_lock()
 
 
 @dataclass
@@ -86,17 +85,12 @@ class _Step:
             await self.run(self._forget())
             return await self._compute()
         is_repeat = self.call.name.returned or any(map(self._is_from_another_client, rows))
-        if is_repeat and self.hold.is_strict:
+        if is_repeat:
             raise self._unfit(ValueError(f"the step {self.name!r} has already run in this attempt: {_NAME_ADVICE}"))
         if not rows:
             return await self._compute()
-        if is_repeat:
-            self._warn(f"has already run in this attempt, and gives that result; {_NAME_ADVICE}")
-            if self.hold.steps.is_first_time(report_repeat):
-                await self.run(report_repeat(self.hold, self.name))
-        else:
-            self.hold.steps.resumed = True
-            self.hold.attempt_log.write(f"the step {self.name} has run before, so its stored result is used\n")
+        self.hold.steps.resumed = True
+        self.hold.attempt_log.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
 
     async def _look_up(self) -> list[Object]:
@@ -150,7 +144,7 @@ class _Step:
             if not inspect.isawaitable(value := self.function()):
                 return value
             if isinstance(self.run, BlockingRunner):
-                raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
+                raise StopWork("Lease.step needs a plain function: use connect_async() for an async one")
             return await value
         finally:
             enclosing_calls.set(outer)
@@ -170,10 +164,8 @@ class _Step:
         return value
 
     def _report_loss(self, loss: str) -> None:
-        if loss and self.hold.is_strict:
+        if loss:
             raise self._unfit(TypeError(f"the step {self.name!r} does not survive as JSON: {loss}"))
-        if loss and self.hold.steps.is_first_time(loss):
-            self._warn(f"does not survive as JSON: {loss}")
 
     async def _hand_in(self, data: bytes) -> None:
         """Store the result, even if the caller is cancelled meanwhile."""
@@ -206,13 +198,9 @@ class _Step:
                 self.call.name.forgotten = True
 
     def _unfit(self, error: Exception) -> Exception:
-        """Return the error, marked so that it parks the item, since every attempt would meet it.
-
-        On a strict board, it parks the item even if the job catches it.
-        """
+        """Return the error, marked to park the item even if the job catches it, since every attempt would meet it."""
         self.hold.unfit_values.append(error)
-        if self.hold.is_strict:
-            self.hold.steps.fatal = self.hold.steps.fatal or error
+        self.hold.steps.fatal = self.hold.steps.fatal or error
         return error
 
     def _warn(self, notice: str) -> None:

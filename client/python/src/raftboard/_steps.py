@@ -5,24 +5,18 @@ The coroutines run on the engine, which is the client's background thread, so pa
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from . import _features
 from ._causes import RetryAfter, StopWork
 from ._engine import backoff, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold
 from ._records import Object, encode
-from ._request import Request, get, post
+from ._request import Request, get
 
 GRAPH_PREFIX = "__langgraph__/"
-
-
-class NoSteps(Error, StopWork):
-    """The cluster is too old for steps or waits. Every item would fail in the same way, so this stops a worker."""
 
 
 async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> list[Object]:
@@ -59,46 +53,28 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Send a request together with the attempt's unsent counts, so that no crash keeps a result and loses its cost."""
     send = partial(send_patiently, hold, hold.final_loss)
-    reporter = hold.session.reporter
     if not (totals := hold.attempt_log.unsent_totals()):
         return await send(request)
     try:
-        if not reporter.has_old_node:
-            # Merge the two JSON objects: drop the closing brace of the counts, and the opening one of the body.
-            body = b"%b,%b" % (encode(totals.json(with_rising=True))[:-1], request.body[1:])
-            with suppress(NoSteps):
-                return await send(replace(request, body=body))
-            reporter.note_old_node()  # The node has refused the merged request with NoSteps.
-        # An older node takes no counts in this request, so they go ahead in a report of their own.
-        await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
-        return await send(request)
+        # Merge the two JSON objects: drop the closing brace of the counts, and the opening one of the body.
+        return await send(replace(request, body=b"%b,%b" % (encode(totals.json())[:-1], request.body[1:])))
     finally:
         hold.attempt_log.resend_if_newer_than(totals)
-
-
-async def report_repeat(hold: Hold, name: str) -> None:
-    """Tell the board that a step has got another step's result, so that the item's result carries a warning."""
-    with suppress(NoSteps):  # A cluster below feature level 6 refuses this. Then only the worker's own log warns.
-        await send_patiently(hold, hold.final_loss, post(f"claims/{hold.grant['lease']}/steps", repeated=name))
 
 
 async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
     """Keep trying until `loss` returns an error, because neither an outage nor a full board is a fault of the item."""
     worker = hold.workspace.worker
     failures = 0
-    feature = _features.WAITS if request.path.endswith("/wait") else _features.STEPS
     while True:
         try:
             await hold.flush_additions()
-            with feature.required():
-                return await hold.session.send(request)
+            return await hold.session.send(request)
         except LeaseLost as error:
             if not hold.ending:
                 await hold.refused(error)
             raise
         except Error as error:
-            if feature.is_missing(error):
-                raise NoSteps(error.json) from None
             full = error.code == "limit_board_bytes"
             if not (full or isinstance(error, Unavailable | RateLimited)):
                 raise

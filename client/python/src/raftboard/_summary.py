@@ -1,6 +1,6 @@
 """What a worker returns or raises when it ends."""
 
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 
 from ._errors import Error, NotDone
 from ._guesses import Guiding
@@ -18,7 +18,7 @@ class Stuck(Error):
 
 
 class StuckWithoutStore(Stuck, NotDone):
-    """The cluster has no store for files. Programs for 0.4.0 expect Stuck for that, and those for 0.5.0 NotDone."""
+    """Only items remain whose files need a store, and the cluster has none."""
 
 
 @dataclass(frozen=True)
@@ -41,11 +41,6 @@ class WorkSummary(Guiding):
     for_others: int = field(default=0, compare=False)
     interrupted: bool = field(default=False, compare=False, repr=False)
     waiting: int = 0
-
-    def __repr__(self) -> str:
-        """Leave out `waiting` if it is 0, so that a program without waits prints the same as with earlier releases."""
-        names = [each.name for each in fields(self) if each.repr and (self.waiting or each.name != "waiting")]
-        return f"{type(self).__name__}({', '.join(f'{name}={getattr(self, name)}' for name in names)})"
 
 
 def counted_as(hold: Hold) -> str:

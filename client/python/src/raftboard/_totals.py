@@ -56,6 +56,5 @@ class Totals:
                 raise ValueError(f"the count {name} would exceed {MAX_COUNT:g}: count in a larger unit")
         return self
 
-    def json(self, *, with_rising: bool) -> Object:
-        rising = sorted(self.rising) if with_rising else None
-        return given(counts=self.values or None, rising=rising or None)
+    def json(self) -> Object:
+        return given(counts=self.values or None, rising=sorted(self.rising) or None)

@@ -14,8 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from . import _features
-from ._disk import Attach, Found, LocalFile, check_names, find, has_content, make_room
+from ._disk import Attach, Found, Hidden, LocalFile, Outputs, check_names, find, has_content, make_room
 from ._disk_names import NameSet
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound
@@ -65,8 +64,7 @@ class Transfer:
             repeats = 1 if is_first_piece else PIECE_REPEATS
         while True:
             try:
-                with _features.ATTACHMENTS.required():
-                    return await self._session.send(request)
+                return await self._session.send(request)
             except Error as error:
                 is_store_down = error.json.get("field") == "down"
                 if not is_store_down or failures == repeats or now() > until:
@@ -88,8 +86,8 @@ class Transfer:
             self._session.piece_sizes[request.method] = max(fitting - fitting % LEAST_PIECE, LEAST_PIECE)
         return answer
 
-    async def attach(self, attach: Attach, outputs: Path | None = None) -> list[Attachment]:
-        found = await self._run.compute(find, attach, outputs)
+    async def attach(self, attach: Attach, hidden: Hidden, outputs: Outputs | None = None) -> list[Attachment]:
+        found = await self._run.compute(find, attach, hidden, outputs)
         await self.check_limits([found])
         try:
             return await self.upload(found)
@@ -163,8 +161,7 @@ class Transfer:
                 self._progress(file.name, done, file.size)
         if answer.get("attachment", {}).get("sha256") != digest.hexdigest():
             raise _damaged(file.name)
-        executable = file.executable and answer.get("takes_executable")
-        return Attachment.parse(answer["attachment"] | given(executable=executable or None))
+        return Attachment.parse(answer["attachment"] | given(executable=file.executable or None))
 
     async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
         """Save each file under the name that stands beside it."""

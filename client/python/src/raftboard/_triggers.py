@@ -4,11 +4,10 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, Literal
 
-from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import Error
 from ._records import Object, Record, millis
+from ._refusals import refused
 from ._request import Request, get
 from ._request import post as post_request
 
@@ -124,8 +123,7 @@ class TriggerCalls(Client):
         body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1
         body |= dict(cron=cron, tz=tz, every_ms=_period_ms(every), value=value, paused=paused or None)
         request = post_request("triggers", **body)
-        feature = _features.SCHEDULES if is_schedule else _features.TRIGGERS
-        change = TriggerChange.parse(await self._about_triggers(request, feature))
+        change = TriggerChange.parse(await self._about_triggers(request))
         if change.warning:
             log.warning("%s", change.warning)
         return change
@@ -137,20 +135,19 @@ class TriggerCalls(Client):
     async def pause_schedule(self, name: str) -> TriggerChange:
         """Let a schedule post nothing until you resume it."""
         request = Request("POST", f"{_route_of(name)}/pause")
-        return TriggerChange.parse(await self._about_triggers(request, _features.SCHEDULES))
+        return TriggerChange.parse(await self._about_triggers(request))
 
     async def resume_schedule(self, name: str) -> TriggerChange:
         """Let a paused schedule post again, from its next future time on."""
         request = Request("POST", f"{_route_of(name)}/resume")
-        return TriggerChange.parse(await self._about_triggers(request, _features.SCHEDULES))
+        return TriggerChange.parse(await self._about_triggers(request))
 
     async def triggers(self) -> list[Trigger]:
         """List the triggers by name."""
         return [Trigger.parse(row) for row in (await self._about_triggers(get("triggers")))["triggers"]]
 
-    async def _about_triggers(self, request: Request, feature: _features.Feature = _features.TRIGGERS) -> Object:
-        with feature.required():
-            answer = await self._send(request)
+    async def _about_triggers(self, request: Request) -> Object:
+        answer = await self._send(request)
         if answer.get("outcome", "ok") != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
+            raise refused(answer)
         return answer

@@ -3,10 +3,9 @@
 from collections.abc import AsyncIterator
 from typing import Any
 
-from . import _features
 from ._client import Client
 from ._engine import log
-from ._records import Object, Result, encode
+from ._records import Result, encode
 from ._refusals import checked
 from ._request import Request, get
 from ._wait_records import Awaited, Wait
@@ -15,22 +14,22 @@ from ._wait_records import Awaited, Wait
 class JobWaitCalls(Client):
     async def waits(self, key: str) -> AsyncIterator[Wait]:
         """Iterate over the waits and sleeps of an item, sorted by name. A done item has none."""
-        async for row in self._wait_rows(get(f"waits/{key}"), "waits"):
+        async for row in self._rows(get(f"waits/{key}"), "waits"):
             yield Wait.parse(row)
 
     async def awaited(self, key: str, name: str, *, values: bool = True) -> AsyncIterator[Awaited]:
         """Iterate over the items of one wait of an item, sorted by key."""
-        async for row in self._wait_rows(get(f"waits/{key}", name=name, values=values), "items"):
+        async for row in self._rows(get(f"waits/{key}", name=name, values=values), "items"):
             yield Awaited.parse(row)
 
     async def children(self, key: str, *, values: bool = True) -> AsyncIterator[Awaited]:
         """Iterate over what the job of an unfinished item has posted with `child=True`."""
-        async for row in self._wait_rows(get(f"waits/{key}", children=True, values=values), "items"):
+        async for row in self._rows(get(f"waits/{key}", children=True, values=values), "items"):
             yield Awaited.parse(row)
 
     async def asked(self) -> AsyncIterator[Awaited]:
         """Iterate over the questions that jobs wait for. Each is an item whose `assignee` must answer its `input`."""
-        async for row in self._wait_rows(get("asked"), "items"):
+        async for row in self._rows(get("asked"), "items"):
             yield Awaited.parse(row)
 
     async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
@@ -44,14 +43,8 @@ class JobWaitCalls(Client):
         if isinstance(key, Awaited):
             key = key.input_ref or key.key
         body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
-        with _features.WAITS.required():
-            answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
-        result = checked(answer, strict=True, hint="board.asked() lists the items that wait for an answer")
+        answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
+        result = checked(answer, hint="board.asked() lists the items that wait for an answer")
         if message := answer.get("message"):
             log.warning("%s", message)
         return result
-
-    async def _wait_rows(self, request: Request, name: str) -> AsyncIterator[Object]:
-        with _features.WAITS.required():
-            async for row in self._rows(request, name):
-                yield row

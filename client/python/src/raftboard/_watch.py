@@ -5,15 +5,13 @@ import math
 import re
 from collections import deque
 from collections.abc import Generator
-from contextlib import suppress
 from typing import Any, Self
 
 from ._client import Client
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
-from ._patterns import may_overlap
 from ._records import Event, Object, millis
-from ._request import Request, get
+from ._request import Request
 
 POLL_TIME = 20.0
 
@@ -73,8 +71,7 @@ class AsyncWatch:
 
     async def _open(self) -> None:
         """Read the first page, and warn of each of the caller's patterns that no namespace matches."""
-        names, strict = self._query["pattern"], self._client._config.strict
-        meant = {name: _with_keys_below(name) if strict else [name] for name in names}
+        meant = {name: _with_keys_below(name) for name in self._query["pattern"]}
         self._asked = [pattern for patterns in meant.values() for pattern in patterns]
         try:
             page = await self._fetch(0)
@@ -86,23 +83,9 @@ class AsyncWatch:
             self._asked = [patterns[0] for patterns in meant.values()]
             page = await self._fetch(0)
         matched = set(self._asked).difference(page.get("unmatched", ()))
-        if not strict:
-            matched -= await self._undeclared_names(matched)
         if unmatched := [name for name, patterns in meant.items() if matched.isdisjoint(patterns)]:
             advice = "check the patterns of the watch; NAME/** matches the keys below a name"
             log.warning("no namespace of the board matches %s: %s", unmatched, advice)
-
-    async def _undeclared_names(self, patterns: set[str]) -> set[str]:
-        """Return the plain names among the patterns that no namespace covers.
-
-        Under `dev --any-key`, the node does not report such a name as unmatched. But the name may become a queue, whose
-        items lie below it, so that the watch would see nothing.
-        """
-        if names := {name for name in patterns if re.fullmatch(r"[^/*:]+", name)}:
-            with suppress(Error):  # The watch has begun, and must not fail for a warning.
-                namespaces = (await self._client._send(get("schema")))["namespaces"]
-                return {name for name in names if not any(may_overlap(name, space["pattern"]) for space in namespaces)}
-        return set()
 
     async def _fetch(self, wait: float) -> Object:
         query = self._query | self._position | {"pattern": self._asked, "wait_ms": millis(wait), "limit": 1000}

@@ -4,9 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from typing import Any, Protocol, Self
 
+from ._disk import Hidden, check_hidden
 from ._retrying import check_retry_for
-
-MAX_RIDE_OUT = 86_400
 
 
 class Flag(Protocol):
@@ -28,9 +27,8 @@ class WorkOptions:
     stop: Flag | None
     drain_timeout: float | None
     time_limit: float | None
-    back_off_alone: bool
-    ride_out: float | None
     keep_failed: bool
+    hidden: Hidden
 
     @classmethod
     def from_arguments(cls, arguments: Mapping[str, Any]) -> Self:
@@ -40,8 +38,7 @@ class WorkOptions:
     def check(self) -> None:
         if self.concurrency < 1:
             raise ValueError("concurrency must be 1 or more")
-        if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
-            raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
         if not (self.drain_timeout or 0) >= 0:  # This also refuses NaN.
             raise ValueError("drain_timeout must be 0 or more seconds")
-        check_retry_for(self.retry_for, self.max_attempts, self.ride_out, self.retry_after)
+        check_hidden(self.hidden)
+        check_retry_for(self.retry_for, self.max_attempts, self.retry_after)

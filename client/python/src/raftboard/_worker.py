@@ -12,12 +12,12 @@ import threading
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any, Generic, TypeVar
 
-from . import _features, _kept
+from . import _kept
 from ._causes import (
     NoRoomOnDisk,
     StopWork,
@@ -30,8 +30,9 @@ from ._causes import (
     lacks_store,
     postponement,
 )
-from ._claiming import MAX_WAIT, ChainedClaim, Claim
+from ._claiming import MAX_WAIT, ChainedClaim, Claim, attempt_limit
 from ._client import Client
+from ._disk import HiddenFiles
 from ._draining import draining_on_signals
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
@@ -62,12 +63,10 @@ from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
 MAX_SLOTS = 65_536  # The board can tell only this many slots of a worker apart.
-WARN_AT_ATTEMPT = 3
 DEFAULT_ATTEMPTS = 3
 # An item with files is postponed by this long while the cluster has no attachment store. That is long enough for the
 # other items to go first, and short enough not to hold up a worker that starts once there is a store.
 WITHOUT_STORE_DELAY = 10.0
-RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 C = TypeVar("C", bound=Claim)
 
@@ -111,14 +110,14 @@ class BaseWorker(ABC, Generic[C]):
     def __post_init__(self) -> None:
         self._session = self.client._session
         self._max_attempts = self.options.max_attempts  # `_read_schema` may put a default in place of None.
-        self._presence = Presence(self._session, self.pattern, self.options.back_off_alone, lambda: self._stopping)
+        self._presence = Presence(self._session, self.pattern, lambda: self._stopping)
         self._slot_numbers = count()
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
         self._interrupted = False
         # Each of these warnings is given at most once.
-        self._warned_of_endless_retries = self._checked_for_nested = self._told_of_disk = False
+        self._checked_for_nested = self._told_of_disk = False
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
@@ -126,13 +125,11 @@ class BaseWorker(ABC, Generic[C]):
         self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
         self._idle = IdleWait(self._session, self.pattern)
-        self._offer_limit_at = 0.0  # Until then, claims leave out max_attempts, which the cluster has refused.
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}  # What `until_empty` has left in the queue, for the summary.
         self._counting = threading.Lock()
-        needs_default_limit = self._max_attempts is None and self._session.config.strict
-        self._needs_schema = bool(self.options.retry_for) or needs_default_limit
+        self._needs_schema = bool(self.options.retry_for) or self._max_attempts is None
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
         # A board limits the number of waiting requests. So only the idle slot that has this lock waits at the board.
@@ -142,30 +139,26 @@ class BaseWorker(ABC, Generic[C]):
     def _stopping(self) -> bool:
         return self._stopped or (self.options.stop is not None and self.options.stop.is_set())
 
-    @property
-    def _offers_limit(self) -> bool:
-        return bool(self._max_attempts) and now() >= self._offer_limit_at
-
     async def run(self) -> WorkSummary:
         self.options.check()
         concurrency = self.options.concurrency
         self._presence.policy = given(
             slots=min(concurrency, MAX_SLOTS),
-            ride_out_ms=millis(self.options.ride_out),
             retry_for_ms=millis(self.options.retry_for) or None,
             until_empty=bool(self.options.until_empty),
             finishes_work=True,
         )
         _kept.sweep()
-        signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
-        with before_sigterm(self._session.engine, self._terminate), signals, self._enforcing_drain_timeout():
+        with (
+            before_sigterm(self._session.engine, self._terminate),
+            draining_on_signals(self),
+            self._enforcing_drain_timeout(),
+        ):
             try:
-                self._session.slots[self._presence] = concurrency
                 await self.client._run.parallel(concurrency, self._run_slot, self._interrupt)
             except BaseException as error:
                 self._abandon(error)
                 self._interrupted, self._error = True, error
-            self._session.slots.pop(self._presence, None)
             if self._session.engine is engine():  # A forked child leaves its parent's loops alone.
                 leaving = self._session.clean_up(self._leave())
                 if not isinstance(self._error, GeneratorExit):
@@ -302,7 +295,7 @@ class BaseWorker(ABC, Generic[C]):
         """Claim, and work for as long as each completion brings more."""
         if self._needs_schema:
             await self.client._run(self._read_schema())
-        limit = self._max_attempts if self._offers_limit else None
+        limit = (self._max_attempts or None) if self.options.retry_for else attempt_limit(self._max_attempts)
         claim = self._new_claim(
             {
                 "next": self.pattern,
@@ -314,22 +307,12 @@ class BaseWorker(ABC, Generic[C]):
         claim.slot = slot
         self._claims.add(claim)
         try:
-            await self._serve(claim, limit)
+            # If `_work_through` leaves an attempt open, the scope gives the item back without using that attempt.
+            async with claim.scope(self.client._run):
+                await self.client._run(self._acquire(claim))
+                await self._work_through(claim)
         finally:
             self._claims.discard(claim)
-
-    async def _serve(self, claim: C, limit: int | None) -> None:
-        run = self.client._run
-        # If `_work_through` leaves an attempt open, the scope gives the item back without using that attempt.
-        async with claim.scope(run):
-            try:
-                await run(self._acquire(claim))
-            except Error as error:
-                refused_limit = limit and _features.ATTEMPT_LIMITS.is_missing(error)
-                if self.options.retry_for or not refused_limit:
-                    raise
-                self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
-            await self._work_through(claim)
 
     @abstractmethod
     def _new_claim(self, body: Object) -> C: ...
@@ -342,9 +325,9 @@ class BaseWorker(ABC, Generic[C]):
         """Wrap one call of the function. Afterwards, clean up after its leases and count how each has ended."""
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
-            hold.workspace.worker = self._files
+            hold.workspace.worker, hold.workspace.hidden = self._files, self.options.hidden
             hold.board_retries = bool(self.options.retry_for)
-            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self._max_attempts
+            at_limit = self._max_attempts and hold.grant["attempt"] >= self._max_attempts
             hold.worker_limit = bool(at_limit or self.options.retry_for)
         try:
             yield
@@ -375,13 +358,9 @@ class BaseWorker(ABC, Generic[C]):
     def _claims_with_completion(self, claim: Claim) -> bool:
         """Whether a completion should also claim the next item.
 
-        It should not if a job has acted as an agent in the slot's loop, because the next job then needs a new loop. Nor
-        should it if the cluster has refused max_attempts and it is time to send that again, which takes a new series.
+        It should not if a job has acted as an agent in the slot's loop, because the next job then needs a new loop.
         """
-        if self._stopping or claim.was_agent:
-            return False
-        must_offer_limit_again = self._offers_limit and not claim.body["max_attempts"]
-        return not must_offer_limit_again
+        return not (self._stopping or claim.was_agent)
 
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
@@ -420,13 +399,13 @@ class BaseWorker(ABC, Generic[C]):
         if queue.left > queue.for_others + stranded_in(queue) or queue.open:
             self._stop_if_rest_lacks_store(queue)
             waits_for_others = queue.counts["held"] and not self._working
-            if waits_for_others and self._session.config.strict:
+            if waits_for_others:
                 await self._idle.explain()
             return self._triggers.explain(queue)
         self._triggers.note_feeders(await self._triggers.count(self._session.send))
         self._stopped = True
         has_seen_items = self._working or self._counts or any(queue.counts.values())
-        if self._session.config.strict and not has_seen_items:
+        if not has_seen_items:
             log.warning("no item matches %s, so the worker has done nothing", self.pattern)
         self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
         if queue.counts["parked"] or queue.stuck or stranded_in(queue):
@@ -476,8 +455,9 @@ class BaseWorker(ABC, Generic[C]):
                 return True
             if isinstance(error, LeaseLost | Unavailable | RateLimited):
                 raise
-            # The kept files can never be stored, and the spent budget forbids running the job again.
-            if error is hold.unfit_files and hold.grant.get("finish_only"):
+            # The kept files cannot be stored. A spent budget forbids running the job again, and hidden files need only
+            # a worker with the option for them.
+            if isinstance(error, HiddenFiles) or (error is hold.unfit_files and hold.grant.get("finish_only")):
                 await self._fail(lease, error)
                 return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
@@ -568,8 +548,7 @@ class BaseWorker(ABC, Generic[C]):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
-            with _features.POSTPONING.required():
-                await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
+            await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
         """Fail the attempt.
@@ -586,23 +565,13 @@ class BaseWorker(ABC, Generic[C]):
             self._log_failure(lease, error)
 
     async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
-        async def send(park: bool) -> None:
-            delay = None if park else self.options.retry_after
-            kind = lease._held.kind_of(error)
-            await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
-
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
-        if oversized or lease._held.is_hopeless(error, shared):
-            try:
-                await send(park=True)
-                if oversized:
-                    limit = "the limit" if lease._held.workspace.sent else "max_value_bytes"
-                    log.warning("%s is parked: raise %s or return less, and then unpark it", lease.key, limit)
-                return
-            except Error as refusal:
-                if not _features.PARKING.is_missing(refusal):
-                    raise
-        await send(park=self._is_last(lease))
+        park = oversized or lease._held.is_hopeless(error, shared) or self._is_last(lease)
+        delay, kind = None if park else self.options.retry_after, lease._held.kind_of(error)
+        await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
+        if oversized:
+            limit = "the limit" if lease._held.workspace.sent else "max_value_bytes"
+            log.warning("%s is parked: raise %s or return less, and then retry it", lease.key, limit)
 
     def _is_last(self, lease: AsyncLease) -> bool:
         """Under `retry_for`, only the board knows which attempt is the last."""
@@ -610,16 +579,6 @@ class BaseWorker(ABC, Generic[C]):
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
         self._failures.add(f"attempt {lease.attempt} at {lease.key} failed{outlook(lease._held)}", lease.key, error)
-        has_limit = self._max_attempts or self.options.retry_for
-        endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
-        if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned_of_endless_retries:
-            self._warned_of_endless_retries = True
-            log.warning(
-                "%s has failed on attempt %d, and is tried for ever unless its namespace has a limit: "
-                "pass max_attempts to work, so that it parks such items",
-                lease.key,
-                lease.attempt,
-            )
 
 
 @dataclass

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ._causes import NoRoomOnDisk
+from ._disk import Hidden, has_files
 from ._engine import log, now
 from ._filecache import FileCache
 from ._kept import KeptOutput, remove_tree
@@ -54,6 +55,7 @@ class Workspace:
     def __init__(self, key: str) -> None:
         self.inputs: Path | None = None  # Set once all files are there.
         self.outputs: Path | None = None
+        self.hidden: Hidden = None  # What the worker does with hidden outputs.
         self.sent = False  # An upload of outputs has begun.
         self.moved_files = False  # A piece of a file has been transferred, so the attachment store works.
         self.worker: WorkerFiles | None = None
@@ -68,9 +70,10 @@ class Workspace:
         self._removed = False
         self._lock = threading.Lock()
 
-    def inherit(self, inputs: str, outputs: str) -> None:
+    def inherit(self, inputs: str, outputs: str, hidden: str) -> None:
         """Use the directories that `raftboard work` makes and removes. If it could not make one, that stays None."""
         self.inputs, self.outputs = (Path(path) if os.path.lexists(path) else None for path in (inputs, outputs))
+        self.hidden = "include" if hidden == "include" else "skip" if hidden == "skip" else None
         self.inherited = True
 
     def files_of_result(self) -> set[tuple[str, int, int]]:
@@ -90,6 +93,12 @@ class Workspace:
         outputs = self.outputs.rglob("*") if self.outputs else ()
         written = next((path.name for path in outputs if not path.is_dir()), "")
         return written or (_change_in_tree() if self.inherited else "")
+
+    def refuse_to_drop_outputs(self, call: str) -> None:
+        """Raise if the job has written files, because `call` would end its part of the attempt without them."""
+        if self.outputs and has_files(self.outputs):
+            advice = "call lease.complete, which attaches them, or remove them first"
+            raise ValueError(f"{call} would drop the files in output_dir of {self._key}: {advice}")
 
     def patience(self) -> Patience:
         return self.shared_patience or Patience(max(now() - self.began, LEAST_PATIENCE))
@@ -111,20 +120,22 @@ class Workspace:
         self._removed = True
         return bool(self._root) and self._maker == os.getpid()
 
-    def remove(self, succeeded: bool) -> None:
+    def remove(self, succeeded: bool, attached: bool, place: KeptOutput) -> None:
         with self._lock:
             root, self._root = self._root, None
         if not root:
             return
-        if succeeded and not self.sent and any(files for _, _, files in os.walk(root / "out")):
-            log.warning("the files in output_dir of %s are dropped: call lease.complete to attach them", self._key)
+        if succeeded and not attached and has_files(root / "out"):  # As after a completion by a model's tool.
+            self._keep(root / "out", place, {}, "was not attached, because only lease.complete does that")
         if self.unstored and not succeeded and (root / "out").exists():
-            place, completion = self.unstored
-            try:
-                place.keep(root / "out", completion)
-                log.warning("the output of %s could not be stored, and is kept in %s", self._key, place.files)
-            except OSError as error:
-                log.warning("the output of %s could be neither stored nor kept: %s", self._key, error)
+            self._keep(root / "out", *self.unstored, "could not be stored")
         remove_tree(root)
         if root.exists():
             log.warning("the directory of %s could not be removed, so remove it yourself: %s", self._key, root)
+
+    def _keep(self, outputs: Path, place: KeptOutput, completion: Object, problem: str) -> None:
+        try:
+            place.keep(outputs, completion)
+            log.warning("the output of %s %s, and is kept in %s", self._key, problem, place.files)
+        except OSError as error:
+            log.warning("the output of %s %s, and could not be kept: %s", self._key, problem, error)

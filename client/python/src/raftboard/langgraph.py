@@ -4,6 +4,7 @@ import operator
 import re
 import warnings
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cache
 from typing import Any
@@ -20,7 +21,7 @@ from langgraph.store.base import (
     SearchOp,
 )
 
-from . import AsyncBoard, Board, Entry, Error, NotFound, _features
+from . import AsyncBoard, Board, Conflict, Entry, Error, NotFound
 from ._engine import BlockingRunner, Runner, drive, log
 from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
@@ -61,8 +62,8 @@ class RaftboardStore(BaseStore):
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str = "store", strict: bool = False) -> None:
-        self._blocking = AsyncBoard._sharing(board, BlockingRunner())._lenient
-        self._async = AsyncBoard._sharing(board, Runner())._lenient
+        self._blocking = AsyncBoard._sharing(board, BlockingRunner())
+        self._async = AsyncBoard._sharing(board, Runner())
         self._prefix, self._strict = checked_prefix(prefix), strict
         self._seen: dict[str, int] = {}
 
@@ -87,7 +88,8 @@ class RaftboardStore(BaseStore):
             if any(namespace["pattern"] == pattern for namespace in settings["namespaces"]):
                 return
             settings["namespaces"].append({"pattern": pattern, "mode": "shared"})
-            if (await board.request("PUT", "settings", settings)).get("outcome") != "conflict":
+            with suppress(Conflict):
+                await board.request("PUT", "settings", settings)
                 return
 
     async def _batch(self, board: AsyncBoard, ops: Iterable[Op]) -> list[Result]:
@@ -130,17 +132,15 @@ class RaftboardStore(BaseStore):
         pattern_says_all = not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY  # No other condition is left.
         if text and pattern_says_all and 0 < op.limit <= _FEW_HITS:
             hits = await _hits(board, text, pattern, op.limit, op.offset)
-            best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
+            best: _Page = [(entry, hit.score) for hit in hits if (entry := await board.get(hit.key))]
             if len(best) == op.limit:  # The hits fill the page, so the items that match no word are not needed.
                 return best
-            if hits is None:  # The node cannot rank, so the query is ignored from here on.
-                text = ""
         fields = {f"value.{path}": wanted for path, wanted in (op.filter or {}).items()}
         where = [_labels(op.namespace_prefix, "prefix"), fields]
         page = await _select(board, op, pattern, where, order=["namespace", "created_at"], text=text, member="value")
         if page is not None:
             return page
-        # The node cannot select. So download the items, and search only until the requested page has its scores.
+        # The node cannot take this filter. So download the items, and search only until the page has its scores.
         found = {entry.key: entry for entry in await _scan(board, pattern, where)}
         scores: dict[str, float] = {}
         offset, needed = 0, min(op.offset + op.limit, len(found))
@@ -151,7 +151,7 @@ class RaftboardStore(BaseStore):
         return [(found[key], scores.get(key)) for key in order[op.offset : op.offset + op.limit]]
 
     async def _put(self, board: AsyncBoard, key: str, op: PutOp, seen: int) -> None:
-        refused = None  # The version that the last write expected, and the board's refusal of that write.
+        refused: tuple[int, Conflict] | None = None  # The version that the last write expected, and its refusal.
         while True:
             entry, version = await board._read(key)
             if not entry and op.value is None:
@@ -161,17 +161,15 @@ class RaftboardStore(BaseStore):
                 raise LostUpdate.make("conflict", message, "get the item, and apply your change again")
             # If nobody else has written since, one of the board's hooks refused the write, and would do so again.
             if refused and refused[0] == version:
-                raise Error(refused[1])
-            if op.value is None:
-                try:
-                    result = await board.delete(key, if_version=version)
-                except NotFound:
-                    continue
-            else:
-                result = await board.set(key, _stored(op, entry), if_version=version)
-            if result:
-                return self._saw(key, 0 if op.value is None else result.version)
-            refused = (version, result.json)
+                raise refused[1]
+            try:
+                if op.value is not None:
+                    return self._saw(key, (await board.set(key, _stored(op, entry), if_version=version)).version)
+                with suppress(NotFound):  # Somebody else has deleted it, which the next read shows.
+                    await board.delete(key, if_version=version)
+                    return self._saw(key, 0)
+            except Conflict as conflict:
+                refused = version, conflict
 
     def _saw(self, key: str, version: int) -> None:
         if self._strict and version:
@@ -188,21 +186,10 @@ class RaftboardStore(BaseStore):
         return f"{self._folder(namespace)}/{readable}.{digest([namespace, key])}"
 
 
-async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
-    """Search the values of items, or return None if the node cannot rank."""
-    query: Object = {"pattern": pattern, "limit": limit, "offset": offset}
-    try:
-        with _features.RANKED_SEARCH.required(), _features.SEARCH_IN_MEMBER.unless_missing():
-            request = Request("GET", "find", query=query | {"text": text, "member": "value"}, wait=board._search_wait)
-            return Hits.parse(await board._send(request))
-        # This is reached only if the node cannot search in a single member of the values.
-        return await board.search(text, **query)
-    except Error as error:
-        if not _features.RANKED_SEARCH.is_missing(error):
-            raise
-        # BaseStore says that a store which cannot rank ignores the query.
-        warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
-        return None
+async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits:
+    """Search the values of items."""
+    query = {"pattern": pattern, "limit": limit, "offset": offset, "text": text, "member": "value"}
+    return Hits.parse(await board._send(Request("GET", "find", query=query, wait=board._search_wait)))
 
 
 async def _select(
@@ -221,11 +208,9 @@ async def _select(
             if op.offset + len(page) >= answer["total"]:
                 break
     except (Error, TypeError, ValueError) as error:
-        if isinstance(error, Error):
-            refuses_query = error.json.get("field") in query
-            if not (_features.SELECT.is_missing(error) or refuses_query):
-                raise
-        _warn_once("RaftboardStore downloads every item: a node of 0.5.0 can apply a filter of up to 8 KiB of JSON")
+        if isinstance(error, Error) and error.json.get("field") not in query:  # The query is not at fault.
+            raise
+        _warn_once("RaftboardStore downloads every item, because a node applies only filters of up to 8 KiB of JSON")
         return None
     return page
 

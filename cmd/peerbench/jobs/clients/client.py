@@ -38,13 +38,13 @@ async def async_job(lease: raftboard.AsyncLease) -> dict[str, str]:
 
 def work() -> None:
     if STYLE == "threads":
-        raftboard.Board().work("claims/**", job, concurrency=SLOTS)
+        raftboard.connect().work("claims/**", job, concurrency=SLOTS)
     else:
-        asyncio.run(raftboard.AsyncBoard().work("claims/**", async_job, concurrency=SLOTS))
+        asyncio.run(raftboard.connect_async().work("claims/**", async_job, concurrency=SLOTS))
 
 
 def main() -> None:
-    board = raftboard.Board()
+    board = raftboard.connect()
     threading.Thread(target=work, daemon=True).start()
     # In each round, the benchmark sends three lines: the items, the signal to start, and the pattern of the results.
     while line := sys.stdin.readline():

@@ -10,7 +10,7 @@ import raftboard
 
 log, name, *cut = sys.argv[1:]
 key = f"claims/python-{name}"
-board = raftboard.Board()
+board = raftboard.connect()
 
 
 def post() -> None:
@@ -21,6 +21,5 @@ def post() -> None:
 
 threading.Thread(target=post, daemon=True).start()
 with board.claim(next=f"{key}*", wait=50) as lease:
-    assert lease, lease
     assert lease.attempt == 1, lease
     assert lease.complete("done")

@@ -1,4 +1,4 @@
-"""How a strict board waits for a lock. It logs who is in the way, and refuses a wait for the caller's own lock."""
+"""Waits for a lock. It logs who is in the way, and refuses a wait for the caller's own lock."""
 
 import asyncio
 import math
@@ -13,7 +13,7 @@ from ._errors import NotGranted
 from ._holding import Hold
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import cleaned
-from ._refusals import checked_grant, who_is_in_the_way
+from ._refusals import check_granted, who_is_in_the_way
 
 QUIET_WAIT = 1.0  # A shorter wait is not logged.
 TELL_EVERY = 60.0
@@ -28,13 +28,6 @@ _enclosing: ContextVar[tuple["_Block", ...]] = ContextVar("raftboard_locks", def
 # Only the engine, which is the client's background thread, touches the following two sets.
 _item_blocks: set["_Block"] = set()  # The blocks that hold paths for an item, or are asking the board for them.
 _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged lately.
-
-
-class _LeftOut(int):
-    """The default of `wait`. It equals 0, as in earlier releases, but a strict board can tell it from a caller's 0."""
-
-
-LEFT_OUT = _LeftOut()
 
 
 def is_inside_lock() -> bool:
@@ -122,33 +115,33 @@ class _Block:
 
 
 @asynccontextmanager
-async def holding_strictly(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[None]:
+async def holding_lock(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[None]:
     block = _Block(claim, run)
     enclosing = [outer for outer in _enclosing.get() if not outer.ended]
     for outer in enclosing:
         if outer.owner is block.owner and block.overlaps(outer) and not block.shares_loop_with(outer):
             message = f"the lock on {block.name} would wait for the enclosing block, which holds {outer.name}"
             raise NotGranted.make("held", message, LOCK_TOGETHER)
-    if wait is LEFT_OUT:
+    if wait is None:
         wait = NESTED_WAIT if enclosing else math.inf
     if not wait >= 0:  # This also refuses NaN.
         raise ValueError("wait must be 0 or more seconds")
     hint = f"{LOCK_TOGETHER}, or pass a longer wait=SECONDS" if enclosing else WAIT_LONGER
 
-    async def acquire() -> None:
+    async def acquire(seconds: float) -> None:
         telling = asyncio.create_task(block.tell_of_wait())
         try:
-            await block.acquire(wait, hint)
+            await block.acquire(seconds, hint)
         finally:
             telling.cancel()
 
     try:
         async with claim.scope(run):
-            await run(acquire())
+            await run(acquire(wait))
             is_deadlock = claim.answer.get("field") == "deadlock"
-            with checked_grant(claim.answer, strict=True, hint=LOCK_TOGETHER if is_deadlock else hint):
-                _enclosing.set((*enclosing, block))
-                yield
+            check_granted(claim.answer, LOCK_TOGETHER if is_deadlock else hint)
+            _enclosing.set((*enclosing, block))
+            yield
     finally:
         block.ended = True
         claim.session.engine.loop.call_soon_threadsafe(block.leave)

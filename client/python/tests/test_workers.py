@@ -1,4 +1,4 @@
-"""The defaults and endings of a strict board's workers, and the deadline for draining."""
+"""The defaults and endings of workers, and the deadline for draining."""
 
 import asyncio
 import signal
@@ -12,11 +12,11 @@ from raftboard import Item, Stuck, WorkSummary
 
 
 @pytest.fixture(params=["work", "work_batch"])
-def work(request, strict):
+def work(request, board):
     def work_batch(pattern, job, **options):
-        return strict.work_batch(pattern, lambda leases: list(map(job, leases)), size=2, **options)
+        return board.work_batch(pattern, lambda leases: list(map(job, leases)), size=2, **options)
 
-    return strict.work if request.param == "work" else work_batch
+    return board.work if request.param == "work" else work_batch
 
 
 def only_item(board):
@@ -53,14 +53,14 @@ def test_a_result_that_is_not_json_parks_its_item_after_one_run(board, work):
 
 
 @pytest.mark.parametrize("slots", [1, 2])
-def test_a_job_sees_the_findings_of_the_one_before_with_any_number_of_slots(strict, slots):
+def test_a_job_sees_the_findings_of_the_one_before_with_any_number_of_slots(board, slots):
     def job(lease):
-        strict.append("findings/db", f"found by the {lease.input}")
-        return strict.view("findings/*")
+        board.append("findings/db", f"found by the {lease.input}")
+        return board.view("findings/*")
 
-    strict.post_all([Item("claims/a", "first"), Item("claims/b", "second", needs=["claims/a"])])
-    strict.work("claims/*", job, concurrency=slots, until_empty=True)
-    assert "found by the first" in strict.get("claims/b").value
+    board.post_all([Item("claims/a", "first"), Item("claims/b", "second", needs=["claims/a"])])
+    board.work("claims/*", job, concurrency=slots, until_empty=True)
+    assert "found by the first" in board.get("claims/b").value
 
 
 def test_results_warn_of_a_repeated_step(board, caplog):
@@ -179,5 +179,5 @@ def test_after_the_drain_timeout_an_async_job_is_cancelled(board, options):
 
     stop = threading.Event()
     board.post("claims/a", 1)
-    summary = asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", job, stop=stop, drain_timeout=0))
+    summary = asyncio.run(raftboard.connect_async(**options).work("claims/*", job, stop=stop, drain_timeout=0))
     assert (summary, only_item(board).status, only_item(board).attempts) == (WorkSummary(given_back=1), "ready", 0)

@@ -1,4 +1,4 @@
-"""What `connect` raises, and what `Board` logs in its place."""
+"""Every refusal raises."""
 
 import asyncio
 import inspect
@@ -8,12 +8,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import raftboard
-from raftboard import Conflict, Item, NotGranted, Refused, _strict_locks
+from raftboard import Conflict, Item, NotGranted, Refused, _lock_waiting
 
 
-def test_connect_shows_the_parameters_of_the_constructor():
-    for function in raftboard.connect, raftboard.connect_async:
-        assert inspect.signature(function).parameters == inspect.signature(raftboard.Board).parameters
+@pytest.mark.parametrize(("kind", "function"), [("Board", "connect"), ("AsyncBoard", "connect_async")])
+def test_a_board_is_only_a_type_and_names_the_function_that_makes_it(options, kind, function):
+    with pytest.raises(TypeError, match=rf"raftboard\.{function}\(\)"):
+        getattr(raftboard, kind)(**options)
+    assert type(getattr(raftboard, function)(**options)) is getattr(raftboard, kind)
+    assert "token_file" in inspect.signature(getattr(raftboard, function)).parameters
 
 
 def test_each_guess_at_connecting_under_asyncio_works_or_names_the_fix(options):
@@ -85,79 +88,75 @@ BLOCKS = {
 
 
 @pytest.mark.parametrize("fix", WRITES)
-def test_a_refused_write_raises_on_a_strict_board_and_is_logged_on_another(strict, board, taken, caplog, fix):
+def test_a_refused_write_raises(board, taken, caplog, fix):
     with pytest.raises(Refused, match=fix):
-        WRITES[fix](strict)
+        WRITES[fix](board)
     assert not caplog.messages
-    WRITES[fix](board)
-    assert len(caplog.messages) == 1
 
 
-def test_a_strict_board_raises_the_refusals_of_routes_reads_and_batches(strict, taken):
+def test_the_refusals_of_routes_reads_and_batches_raise(board, taken):
     with pytest.raises(Conflict):
-        strict.request("PUT", "keys/draft", {})
+        board.request("PUT", "keys/draft", {})
     with pytest.raises(Refused, match="wait longer"):
-        strict.read_phase("later", wait=0.01)
+        board.read_phase("later", wait=0.01)
     with pytest.raises(raftboard.LeaseLost, match="refused claims/b/1"):
-        finish_a_cancelled_item(strict)
-    assert [row.key for row in strict.results("claims/b/*")] == ["claims/b/2"]
+        finish_a_cancelled_item(board)
+    assert [row.key for row in board.results("claims/b/*")] == ["claims/b/2"]
 
 
-def test_what_the_caller_asked_for_is_no_refusal(strict, taken):
-    assert strict.resolve_phase("open", "escalate", {"n": 2}, version_read=0, version_seen=1).conflict_id
-    assert strict.edit("claims/*", priority=1, dry_run=True).held == 1
-    strict.post_all([Item("claims/b", 1)])
-    strict.work("claims/b*", lambda lease: "another value", until_empty=True)
-    assert strict.post_all([Item("claims/b", 1), Item("claims/c", 1)]).existing == 1
-
-
-def test_a_refusal_that_the_program_looks_at_is_not_logged(board, taken, caplog):
-    assert not board.set("draft", 2)
-    assert board.set("draft", 2).outcome == "conflict"
-    assert board.post_all([Item("claims/a", 2)]).different == 1
-    for block in BLOCKS.values():
-        with block(board) as held:
-            assert not held
-    assert not caplog.messages
-
-
-def test_a_refusal_that_stays_in_a_variable_is_logged_when_the_program_ends(start_script, taken):
-    assert "draft exists" in start_script("result = board.set('draft', 2)").communicate()[1]
+def test_what_the_caller_asked_for_is_no_refusal(board, taken):
+    assert board.resolve_phase("open", "escalate", {"n": 2}, version_read=0, version_seen=1).conflict_id
+    assert board.edit("claims/*", priority=1, dry_run=True).held == 1
+    board.post_all([Item("claims/b", 1)])
+    board.work("claims/b*", lambda lease: "another value", until_empty=True)
+    assert board.post_all([Item("claims/b", 1), Item("claims/c", 1)]).existing == 1
 
 
 @pytest.mark.parametrize("name", BLOCKS)
-def test_a_block_without_its_grant_does_not_run_or_is_logged(strict, board, taken, caplog, name):
-    with pytest.raises(NotGranted, match="wait"), BLOCKS[name](strict):
+def test_a_block_without_its_grant_does_not_run(board, taken, name):
+    with pytest.raises(NotGranted, match="wait"), BLOCKS[name](board):
         pytest.fail("the block ran")
-    with BLOCKS[name](board):
-        pass
-    assert ["runs without" in message for message in caplog.messages] == [True]
+    with pytest.raises(TypeError, match="`with "):
+        bool(BLOCKS[name](board))
 
 
-def test_a_write_without_its_version_names_the_argument(strict):
-    strict.set("draft", 1)
-    for write in lambda: strict.delete("draft"), lambda: strict.set("draft", 2, if_version="*"):
+def test_an_unknown_route_is_not_blamed_on_a_new_node(board):
+    with pytest.raises(raftboard.Error, match=r"^bad_request"):
+        board.request("GET", "no-such-route")
+
+
+def test_a_write_without_its_version_names_the_argument(board):
+    board.set("draft", 1)
+    for write in lambda: board.delete("draft"), lambda: board.set("draft", 2, if_version="*"):
         with pytest.raises(raftboard.Error, match=r"if_version=board\.get"):
             write()
 
 
-def test_a_write_of_the_wrong_kind_names_the_right_call(strict):
-    strict.post("claims/a", 1)
+def test_a_write_of_the_wrong_kind_names_the_right_call(board):
+    board.post("claims/a", 1)
     for key, call in ("facts/a", "board.append"), ("claims/a", "board.post"):
         with pytest.raises(raftboard.Error, match=call):
-            strict.set(key, 1)
+            board.set(key, 1)
 
 
-def test_an_undeclared_key_works_after_the_line_that_its_error_names(strict):
-    for write, key in (strict.set, "counter"), (strict.append, "notes/a"), (strict.post, "jobs/a"):
+def test_an_undeclared_key_works_after_the_line_that_its_error_names(board):
+    for write, key in (board.set, "counter"), (board.append, "notes/a"), (board.post, "jobs/a"):
         with pytest.raises(raftboard.Error, match="undeclared_namespace") as refusal:
             write(key, 1)
-        exec(refusal.value.hint.split("`")[1], {"board": strict})
+        exec(refusal.value.hint.split("`")[1], {"board": board})
         assert write(key, 1)
 
 
-def test_a_lock_outside_a_with_statement_is_logged(strict, caplog):
-    strict.lock("deploy")
+def test_a_lock_that_would_miss_its_files_is_refused(board, tmp_path, monkeypatch):
+    (tmp_path / ".git").mkdir()
+    monkeypatch.chdir(tmp_path)
+    for path, fix in ("src/*.py", "lock the directory"), (tmp_path / "src", "write 'src'"):
+        with pytest.raises(ValueError, match=fix), board.lock(path):
+            pytest.fail("the block ran")
+
+
+def test_a_lock_outside_a_with_statement_is_logged(board, caplog):
+    board.lock("deploy")
     assert "never entered" in caplog.text
 
 
@@ -170,29 +169,29 @@ def test_a_lock_waits_and_says_for_whom(start_script, bob):
 
 
 @pytest.mark.parametrize("rivals", ["threads", "jobs", "items", "threads of a job", "threads of a batch"])
-def test_a_lock_excludes_the_others_of_its_process_and_name(strict, rivals):
+def test_a_lock_excludes_the_others_of_its_process_and_name(board, rivals):
     def increment(locker):
         together.wait(60)
         with locker.lock("counter"):
-            entry = strict.get("draft")
-            strict.set("draft", entry.value + 1, if_version=entry.version)
+            entry = board.get("draft")
+            board.set("draft", entry.value + 1, if_version=entry.version)
 
     def in_threads(lockers):
         with ThreadPoolExecutor(4) as pool:
             return list(pool.map(increment, lockers))
 
     together, once = threading.Barrier(4), {"until_empty": True, "max_attempts": 1}
-    strict.set("draft", 0)
-    strict.post_all(Item(f"claims/{n}", n) for n in range(4))
+    board.set("draft", 0)
+    board.post_all(Item(f"claims/{n}", n) for n in range(4))
     ways = {
-        "threads": lambda: in_threads([strict] * 4),
-        "jobs": lambda: strict.work("claims/*", lambda lease: increment(strict), concurrency=4, **once),
-        "items": lambda: strict.work("claims/*", increment, concurrency=4, **once),
-        "threads of a job": lambda: strict.work("claims/0*", lambda lease: in_threads([lease] * 4), **once),
-        "threads of a batch": lambda: strict.work_batch("claims/*", in_threads, size=4, **once),
+        "threads": lambda: in_threads([board] * 4),
+        "jobs": lambda: board.work("claims/*", lambda lease: increment(board), concurrency=4, **once),
+        "items": lambda: board.work("claims/*", increment, concurrency=4, **once),
+        "threads of a job": lambda: board.work("claims/0*", lambda lease: in_threads([lease] * 4), **once),
+        "threads of a batch": lambda: board.work_batch("claims/*", in_threads, size=4, **once),
     }
     ways[rivals]()
-    assert strict.get("draft").value == 4
+    assert board.get("draft").value == 4
 
 
 def test_a_lock_excludes_other_tasks(options):
@@ -210,26 +209,26 @@ def test_a_lock_excludes_other_tasks(options):
     assert asyncio.run(main()) == 8
 
 
-def test_nested_locks_do_not_wait_for_ever(strict, taken, monkeypatch):
-    with strict.lock("src"), pytest.raises(NotGranted, match="enclosing block"), strict.lock("src/parser"):
+def test_nested_locks_do_not_wait_for_ever(board, taken, monkeypatch):
+    with board.lock("src"), pytest.raises(NotGranted, match="enclosing block"), board.lock("src/parser"):
         pass
-    monkeypatch.setattr(_strict_locks, "NESTED_WAIT", 0.01)
-    with strict.lock("src"), pytest.raises(NotGranted, match="in one call"), strict.lock("deploy"):
+    monkeypatch.setattr(_lock_waiting, "NESTED_WAIT", 0.01)
+    with board.lock("src"), pytest.raises(NotGranted, match="in one call"), board.lock("deploy"):
         pass
-    with strict.claim("claims/b") as lease, lease.lock("src"), lease.lock("src/parser") as inner:
+    with board.claim("claims/b") as lease, lease.lock("src"), lease.lock("src/parser") as inner:
         assert inner
 
 
-def test_a_lock_that_is_lost_is_logged_during_its_block_and_raises_after_it(strict, bob, caplog):
-    with pytest.raises(raftboard.LeaseLost), strict.lock("deploy") as lock:
+def test_a_lock_that_is_lost_is_logged_during_its_block_and_raises_after_it(board, bob, caplog):
+    with pytest.raises(raftboard.LeaseLost), board.lock("deploy") as lock:
         bob.unlock("deploy", force=True)
         assert lock.wait_lost(60)
         assert "'deploy' was lost" in caplog.text
 
 
-def test_the_store_for_langgraph_settles_conflicts_on_a_strict_board(strict):
-    store = pytest.importorskip("raftboard.langgraph").RaftboardStore(strict)
+def test_the_store_for_langgraph_settles_conflicts(board):
+    store = pytest.importorskip("raftboard.langgraph").RaftboardStore(board)
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda n: store.setup(), range(4)))
         list(pool.map(lambda n: store.put(("notes",), "one", {"n": n}), range(12)))
-    assert [entry.version for entry in strict.entries("store/**")] == [12]
+    assert [entry.version for entry in board.entries("store/**")] == [12]
