@@ -49,8 +49,11 @@ func cmdWorks(ts *testscript.TestScript, parks bool, args []string) {
 	if parks {
 		status, commits = "4", landed()
 	}
-	cmdExits(ts, false, slices.Concat([]string{status, "raftboard", "work", "--git=agents", "--until-empty", "--ttl=5m",
-		"--max-attempts=1", "--retry-after=1ms"}, args, []string{"--", "sh", "-e"}))
+	defaults := slices.DeleteFunc([]string{"--git=agents", "--until-empty=true", "--ttl=5m", "--max-attempts=1", "--retry-after=1ms"}, func(flag string) bool {
+		name, _, _ := strings.Cut(flag, "=")
+		return slices.ContainsFunc(args, func(arg string) bool { return arg == name || strings.HasPrefix(arg, name+"=") })
+	})
+	cmdExits(ts, false, slices.Concat([]string{status, "raftboard", "work"}, defaults, args, []string{"--", "sh", "-e"}))
 	if parks && landed() != commits {
 		ts.Fatalf("an item has landed")
 	}

@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/mend"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/login/invite"
 	"raftboard/internal/system/platform"
@@ -116,7 +117,8 @@ func (con *Console) CheckCounted(r *boardpb.Result) error {
 		return nil
 	}
 	isKeyword := func(word string) bool {
-		return slices.Contains([]string{"!propose", "!support", "!defer", "!refute", "!supersede"}, word)
+		keywords := strings.Fields("!propose !support !object !refute !evidence !question !commit !defer !supersede")
+		return slices.ContainsFunc(keywords, func(keyword string) bool { return word == keyword || mend.IsTypo(word, keyword) })
 	}
 	if r.GetGot() == 0 && !slices.ContainsFunc(words, isKeyword) {
 		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())

@@ -3,6 +3,7 @@ package phases
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -48,6 +49,14 @@ raftboard phase read research`},
 		a.phaseAuditCommand(), a.phaseExportCommand())
 }
 
+// namesDocument tells whether an argument is rather a file than a phase. A phase such as "build" may share its name with a file.
+func namesDocument(arg string) bool {
+	extension := strings.ToLower(filepath.Ext(arg))
+	info, err := os.Stat(arg)
+	isFile := err == nil && !info.IsDir()
+	return arg == "-" || slices.Contains([]string{".json", ".yaml", ".yml"}, extension) || extension != "" && isFile
+}
+
 func (a *app) phaseDefineCommand() *cobra.Command {
 	var needs, expect []string
 	var name string
@@ -67,7 +76,7 @@ raftboard phase define analysis --needs survey`,
 				}
 				return a.definePhases(ctx, file)
 			}
-			if args[0] == "-" || slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(args[0]))) {
+			if namesDocument(args[0]) {
 				return exitcode.Usagef("to define the phases of a document, write "+hint.Quote("@"+args[0]), "%s names a document, and no phase", args[0])
 			}
 			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
