@@ -56,6 +56,14 @@ def test_a_replaced_board_is_reported(board, options, node):
         board.set("draft", 2)
 
 
+def test_a_unique_append_adds_a_value_once_or_is_refused(board):
+    for _ in range(2):
+        board.append("findings/a", "the same", unique=True)
+    with pytest.raises(raftboard.Error, match=r"^wrong_mode.*not in a unique namespace"):
+        board.append("facts/a", "the same", unique=True)
+    assert [entry.key for entry in board.entries("**")] == ["findings/a"]
+
+
 def test_a_conflict_raises_with_the_current_value(board):
     first = board.set("draft", 1)
     conflict = refused(board.set, "draft", 2).result

@@ -11,11 +11,12 @@ from typing import Any, Literal
 from ._client import Client
 from ._disk import Attach, Hidden
 from ._engine import backoff, log
-from ._errors import Conflict, NotFound
+from ._errors import Conflict, Error, NotFound
 from ._hints import delete_hint
 from ._holding import send_txn
 from ._mutate_turns import taking_turns
 from ._nested import warn_of_nested_keys
+from ._patterns import may_overlap
 from ._records import Entry, Object, Result, encode
 from ._refusals import checked, refused
 from ._request import Request, get, post
@@ -110,10 +111,25 @@ class KeyCalls(Client):
         for_claim: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`."""
+        """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`.
+
+        With `unique`, nothing is added if the key has an equal item. The key must be in a unique namespace for that.
+        """
+        if unique:
+            await self._require_unique(key)
         query = dict(unique=unique, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim)
         request = Request("POST", f"append/{key}", encode(value), query, key=idempotency_key or None)
         return await self._write_value(request, attach, hidden, progress)
+
+    async def _require_unique(self, key: str) -> None:
+        """The board itself would append the value without comparing it, and only warn."""
+        namespaces = (await self._send(get("schema")))["namespaces"]
+        if not any(space.get("unique") and may_overlap(key, space["pattern"]) for space in namespaces):
+            message = f"{key} is not in a unique namespace, so its items cannot be compared, and nothing was appended"
+            hint = (
+                'use a key such as findings/NAME, give the namespace "unique: true" in the schema, or leave out unique'
+            )
+            raise Error.make("wrong_mode", message, hint, key=key)
 
     async def _write_value(self, request: Request, attach: Attach, hidden: Hidden, progress: Progress | None) -> Result:
         if attach and (files := await self._attach(attach, hidden, progress)):
