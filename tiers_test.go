@@ -63,8 +63,7 @@ func TestFullIsMadeOfPartsThatRunEachNight(t *testing.T) {
 func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
 	steps := strings.Join(slices.Collect(maps.Values(stepsOfTiers(t))), "")
 	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "ui.sh test", "deploy.sh test", "hosts.sh test",
-		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh faces", "compat.sh python",
-		"compat.sh python-library", "compat.sh typescript", "compat.sh typescript-library", "python.sh models"} {
+		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh manual", "python.sh models"} {
 		if !regexp.MustCompile(regexp.QuoteMeta(call) + `( -vet=off)?(['"\n]| #)`).MatchString(steps) {
 			t.Errorf("no step of .ci/run has %q without a filter", call)
 		}

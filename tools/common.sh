@@ -1,6 +1,6 @@
 # Shared by the scripts of this directory, which source it from the root of the repository.
 
-# The released commits, oldest first. Their programs and data must keep working, and lint begins after the first.
+# The released commits, oldest first. The data of each must open, and the programs of the newest must keep working. Lint begins after the first.
 releases=(0e6eedc c093288 ba2b6814 8d589a3a be96e021 06c4429d)
 release_numbers=(0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/raftboard-tools

@@ -1,18 +1,11 @@
 #!/usr/bin/env bash
-# Checks this tree against each release in tools/common.sh (docs/testing.md). These commands read the stored fixtures:
-#   tools/compat.sh fixtures        data, backups, every API and the long logs; go test ./... replays the short ones
-#   tools/compat.sh api             only the Go API, the protocol, the command line and the names in Python and TypeScript
-# The others build the releases from git history. FLAGS go to go test, unless a line says otherwise.
-#   tools/compat.sh                 every check
-#   tools/compat.sh upgrade [FLAGS] a rolling upgrade from the newest release
+# Checks this tree against the releases in tools/common.sh (docs/testing.md). FLAGS go to go test, unless a line says otherwise.
+#   tools/compat.sh fixtures        the stored data, backups and long logs of each release, and the protocol; it builds no release
+#   tools/compat.sh manual [FLAGS]  the programs of the newest release's manual, on this tree
+#   tools/compat.sh upgrade [FLAGS] a rolling upgrade from the newest release, and the way back, under its workers
+#   tools/compat.sh test [FLAGS]    the upgrade of each release's clusters, and its backups
 #   tools/compat.sh logs [FLAGS]    the replay of all logs that a release records, of which the stored ones are a sample
-#   tools/compat.sh test [FLAGS]    data, backups, the upgrade, the command line and the Go client
-#   tools/compat.sh faces [FLAGS]   HTTP and MCP
-#   tools/compat.sh python [FLAGS]  the released Python client's own tests; FLAGS go to pytest
-#   tools/compat.sh typescript [PATTERN]          the released TypeScript client's own tests
-#   tools/compat.sh python-library [FLAGS]        the released Python tests, on the package of this tree
-#   tools/compat.sh typescript-library [PATTERN]  the released TypeScript tests, on the package of this tree
-#   tools/compat.sh store [PARTS]   makes the fixtures of $RELEASE, or only these parts of them: logs, data, api
+#   tools/compat.sh store [PARTS]   makes the fixtures of $RELEASE, or only these parts of them: logs, data
 #   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, or at once with TOGETHER=1, $ROUNDS times; FLAGS go to bench
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
 # RELEASE=0.2.0 leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
@@ -20,13 +13,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
 . tools/fixtures.sh
-. tools/released-suites.sh
 
 compat=internal/e2e/compat
 testdata=$compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-# The released tests know nothing of profiles, and must not find the developer's.
+# No test may find the developer's profiles.
 unset RAFTBOARD_PROFILE
 export RAFTBOARD_CONFIG_DIR=$scratch/config
 
@@ -49,11 +41,11 @@ once() {
 
 checksum() { find "$@" -type f | LC_ALL=C sort | xargs tail -n +1 | cksum | cut -d' ' -f1; }
 
-# refresh_tree unpacks the release again if its overlays or edits have changed. The path stays the same, because it is
+# refresh_tree unpacks the release again if its overlays have changed. The path stays the same, because it is
 # a part of the keys in Go's build cache.
 refresh_tree() {
   local sum
-  sum=$(checksum "$testdata"/{overlay,edits} cmd/raftboard/ports_test.go)
+  sum=$(checksum "$testdata/overlay")
   mkdir -p "$cache"
   (
     flock 9
@@ -64,27 +56,16 @@ refresh_tree() {
   ) 9>"$old.lock"
 }
 
-# unpack DIR makes the tree of the release. It gets the overlays of itself and of earlier releases, and then
-# the edits of itself and of later ones.
+# unpack DIR makes the tree of the release, with the overlays of itself and of earlier releases, which record its logs.
 unpack() {
-  local other
+  local other overlay
   mkdir "$1"
   git archive "$release" | tar -x -C "$1"
-  [ -e "$1/cmd/raftboard/ports_test.go" ] || cp cmd/raftboard/ports_test.go "$1/cmd/raftboard"
   for other in "${releases[@]:0:index+1}"; do
-    [ ! -d "$testdata/overlay/$other" ] || cp -R "$testdata/overlay/$other/." "$1"
-    edit "$other/recorder.sed" "$1"/fsm/*_test.go
+    overlay=$testdata/overlay/$other
+    [ ! -d "$overlay" ] || cp -R "$overlay/fsm" "$1"
+    [ ! -e "$overlay/recorder.sed" ] || sed -i.orig -f "$overlay/recorder.sed" "$1"/fsm/*_test.go
   done
-  for other in "${releases[@]:index}"; do
-    edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script*/*.txtar
-    edit "$other/go.sed" "$1"/cmd/raftboard/*_test.go
-    edit "$other/python.sed" "$1"/client/python/tests/*.py
-    edit "$other/typescript.sed" "$1"/client/typescript/test/*.ts
-  done
-}
-
-edit() {
-  if [ -e "$testdata/edits/$1" ] && [ -e "$2" ]; then sed -i.orig -f "$testdata/edits/$1" "${@:2}"; fi
 }
 
 build() { go build -C "$old" -buildvcs=false -o "$1" ./cmd/raftboard; }
@@ -120,8 +101,24 @@ build_both() {
 
 old_level() { git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4; }
 
+# install_typescript TREE DIR makes a project that has installed the TypeScript package of a tree.
+install_typescript() {
+  mkdir "$2"
+  # The script of a release asks git for the earlier releases.
+  GIT_DIR=$(git rev-parse --absolute-git-dir) "$1/tools/typescript.sh" pack "$2" >/dev/null
+  echo '{"type":"module"}' >"$2/package.json"
+  (cd "$2" && npm install --offline --no-audit --no-fund --loglevel error ./raftboard-*.tgz >/dev/null)
+}
+
 check_behaviour() {
   build_both
+  if [ "$number" != "$newest" ]; then
+    set -- -run '^TestEachRelease' "$@"
+  else
+    python_tools
+    export COMPAT_OLD_PROJECT=$cache/typescript-of-$release
+    once "$COMPAT_OLD_PROJECT" install_typescript "$old"
+  fi
   COMPAT_OLD_TREE=$old COMPAT_OLD_LEVEL=$(old_level) go test -vet=off -tags compat -count 1 -parallel 6 -timeout 20m "./$compat" "$@"
 }
 
@@ -130,15 +127,14 @@ check_upgrade() {
   ! grep -qF 'no tests to run' "$scratch/upgrade.log" || fail "no upgrade was tested: correct the test's name in tools/compat.sh"
 }
 
-# The first release has neither an HTTP port nor a Python client.
-has_faces() { [ "$number" != "${release_numbers[0]}" ]; }
-
-has_typescript() { git cat-file -e "$release:client/typescript" 2>/dev/null; }
-
-check_faces() {
-  has_faces || return 0
-  build_both
-  go test -vet=off -tags compat -count 1 "./$compat/faces" "$@"
+check_manual() {
+  build_new
+  python_tools
+  npm_tools typescript client/typescript
+  hash jq curl || fail "install jq and curl, which the manual's programs use"
+  install_typescript . "$scratch/project"
+  ln -s "$node_modules/@types" "$scratch/project/node_modules"
+  COMPAT_OLD_TREE=$old COMPAT_PROJECT=$scratch/project go test -vet=off -tags compat -count 1 -parallel 4 -timeout 20m "./$compat/manual" "$@"
 }
 
 # Each version runs its own client and nodes, and every other round begins with the new one. With TOGETHER=1 both run at once,
@@ -196,31 +192,20 @@ with_tree() {
 }
 
 usage() {
-  echo "usage: [RELEASE=NUMBER] tools/compat.sh [fixtures | api | binary | store [PARTS] | upgrade|logs|test|faces|speed [FLAGS]]" >&2
-  echo "       [RELEASE=NUMBER] tools/compat.sh python[-library] [FLAGS] | typescript[-library] [PATTERN]" >&2
+  echo "usage: [RELEASE=NUMBER] tools/compat.sh fixtures | binary | store [PARTS] | manual|upgrade|test|logs|speed [FLAGS]" >&2
   echo "The releases are ${release_numbers[*]}." >&2
   exit 2
 }
 
+newest=${release_numbers[-1]}
 [[ -z ${RELEASE:-} || " ${release_numbers[*]} " == *" $RELEASE "* ]] || usage
-case ${1:-all} in
+case ${1:-} in
   fixtures) check_fixtures ;;
-  api) check_api ;;
-  upgrade) RELEASE=${RELEASE:-${release_numbers[-1]}} each_release with_tree check_upgrade "${@:2}" ;;
-  logs | faces) each_release with_tree "check_$1" "${@:2}" ;;
-  python | typescript) each_release "check_$1" released "${@:2}" ;;
-  python-library | typescript-library) each_release "check_${1%-library}" current "${@:2}" ;;
+  manual | upgrade) RELEASE=$newest each_release with_tree "check_$1" "${@:2}" ;;
+  logs) each_release with_tree check_logs "${@:2}" ;;
   test) each_release with_tree check_behaviour "${@:2}" ;;
   store) each_release with_tree store_fixtures "${@:2}" ;;
   speed) each_release with_tree compare_speed "${@:2}" ;;
   binary) each_release with_tree print_binary ;;
-  all)
-    check_fixtures
-    for check in logs behaviour faces; do each_release with_tree "check_$check"; done
-    for library in released current; do
-      each_release check_python "$library"
-      each_release check_typescript "$library"
-    done
-    ;;
   *) usage ;;
 esac

@@ -16,10 +16,8 @@ jobs:
         part:
           - gate
           - full-clients
-          - full-libraries
           - full-logs
-          - full-newer-releases
-          - full-older-releases
+          - full-releases
           - full-faults
           - full-planted
           - full-long

@@ -7,16 +7,15 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"raftboard/deploy/localcluster"
 	"raftboard/fsm"
+	"raftboard/fsm/state"
 )
 
 // patience bounds every wait. Only a failing test uses it up.
@@ -27,6 +26,8 @@ const (
 	oldTree   = "COMPAT_OLD_TREE"
 	oldBinary = "COMPAT_OLD_BINARY"
 	newBinary = "COMPAT_NEW_BINARY"
+
+	oldProject = "COMPAT_OLD_PROJECT" // it has installed the release's TypeScript package
 )
 
 // oldLevel is the highest feature level that the release knows.
@@ -34,6 +35,9 @@ func oldLevel() uint32 {
 	level, _ := strconv.ParseUint(os.Getenv("COMPAT_OLD_LEVEL"), 10, 32) // TestMain refuses 0
 	return uint32(level)
 }
+
+// needsFullStop tells whether a cluster of the release upgrades only by stopping all its nodes.
+func needsFullStop() bool { return oldLevel() < state.Level6 }
 
 // holdAt is the flag that keeps the cluster at a feature level.
 func holdAt(level uint32) string { return fmt.Sprint("--max-feature-level=", level) }
@@ -43,8 +47,6 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "these tests need the released tree: run tools/compat.sh test")
 		os.Exit(2)
 	}
-	// Released scripts send SIGHUP to their workers, which would ignore it under nohup. Children get the default action of a handled signal.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	m.Run()
 }
 
@@ -55,23 +57,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// testOldTree runs go test in the released tree.
-func testOldTree(t *testing.T, args ...string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-count=1", "-vet=off", "-timeout=18m"}, args...)...)
-	cmd.Dir = os.Getenv(oldTree)
-	if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "no tests to run") {
-		t.Fatalf("in the released tree: %v\n%s", err, out)
-	}
-}
-
 // cluster is node processes that can change their binary at every start.
 type cluster struct {
 	t     *testing.T
 	dir   string
 	nodes []*localcluster.Node
 	addrs []string
+	web   []string // the HTTP addresses, if a test needs them
 	flags []string
+	size  int // at its founding
 
 	founded bool // by --init: the nodes use TLS and tokens, and the command line uses its saved login
 }
@@ -89,15 +83,23 @@ func startCluster(t *testing.T, size int, binary string, flags ...string) *clust
 // newCluster gives the nodes their names and ports, and starts none.
 func newCluster(t *testing.T, size int, flags ...string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, dir: t.TempDir(), flags: flags}
-	ports, releasePorts, err := localcluster.ReservePorts(2 * size)
-	t.Cleanup(releasePorts)
-	must(t, err)
-	for i := range size {
-		n := &localcluster.Node{Name: fmt.Sprint("n", i), GRPC: fmt.Sprint("127.0.0.1:", ports[2*i]), Raft: fmt.Sprint("127.0.0.1:", ports[2*i+1])}
-		c.nodes, c.addrs = append(c.nodes, n), append(c.addrs, n.GRPC)
+	c := &cluster{t: t, dir: t.TempDir(), flags: flags, size: size}
+	c.addrs = reserveAddrs(t, size)
+	for i, raft := range reserveAddrs(t, size) {
+		c.nodes = append(c.nodes, &localcluster.Node{Name: fmt.Sprint("n", i), GRPC: c.addrs[i], Raft: raft})
 	}
 	return c
+}
+
+func reserveAddrs(t *testing.T, n int) (addrs []string) {
+	t.Helper()
+	ports, releasePorts, err := localcluster.ReservePorts(n)
+	t.Cleanup(releasePorts)
+	must(t, err)
+	for _, port := range ports {
+		addrs = append(addrs, fmt.Sprint("127.0.0.1:", port))
+	}
+	return addrs
 }
 
 // spawn stops a node gracefully if it runs, and starts it with a binary.
@@ -108,8 +110,11 @@ func (c *cluster) spawn(i int, binary string, flags ...string) {
 		n.Stop(patience)
 	}
 	args := []string{"demo-node", "--node-name", n.Name, "--data-dir", n.Name, "--grpc-addr", n.GRPC, "--raft-addr", n.Raft, "--admin-addr="}
+	if c.web != nil {
+		args = append(args, "--http-addr", c.web[i])
+	}
 	if !c.founded {
-		args = append(args, "--auth=off", "--bootstrap-expect", fmt.Sprint(len(c.nodes)), "--join", strings.Join(c.addrs, ","))
+		args = append(args, "--auth=off", "--bootstrap-expect", fmt.Sprint(c.size), "--join", strings.Join(c.addrs, ","))
 	}
 	var err error
 	n.Process, err = localcluster.Spawn(os.Getenv(binary), c.dir, n.Name, slices.Concat(args, c.flags, flags)...)
@@ -121,6 +126,17 @@ func (c *cluster) restart(i int, binary string, flags ...string) {
 	c.t.Helper()
 	c.spawn(i, binary, flags...)
 	c.awaitHealthy()
+}
+
+// replaceAll kills all nodes, so that each has a tail of log to replay, and then starts them with the new binary.
+func (c *cluster) replaceAll() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		n.Kill()
+	}
+	for i := range c.nodes {
+		c.spawn(i, newBinary)
+	}
 }
 
 // try runs a command line, whose arguments hold no spaces.
@@ -154,10 +170,13 @@ type status struct {
 	Nodes  []struct{ Digest string }
 }
 
-// status is empty while no node answers.
+// status is empty while no node answers. The nodes of an older release answer only to its own command line.
 func (c *cluster) status() (s status) {
-	if out, err := c.try(newBinary, "status -o json"); err == nil {
-		must(c.t, json.Unmarshal([]byte(out), &s))
+	for _, binary := range []string{newBinary, oldBinary} {
+		if out, err := c.try(binary, "status -o json"); err == nil {
+			must(c.t, json.Unmarshal([]byte(out), &s))
+			break
+		}
 	}
 	return s
 }
@@ -205,12 +224,8 @@ func (c *cluster) awaitLevel(level uint32, heldBy ...string) {
 }
 
 // oldBinaryStops checks that the released binary exits, and says why, on data of a higher level.
-// Until a level is added after the release, there is no such data.
 func (c *cluster) oldBinaryStops(i int) {
 	c.t.Helper()
-	if oldLevel() == fsm.MaxLevel {
-		return
-	}
 	c.spawn(i, oldBinary)
 	n := c.nodes[i]
 	c.await("the released binary exits", func() bool { return !n.Alive() })

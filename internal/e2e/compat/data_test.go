@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"raftboard/client"
 	"raftboard/fsm"
 )
 
@@ -42,20 +42,20 @@ func (c *cluster) fill(binary, tag string) (loop string) {
 }
 
 // records is every record of the board. The first and last line of its file vary with the time.
-func (c *cluster) records() []string {
+func (c *cluster) records(binary string) []string {
 	c.t.Helper()
-	lines := strings.Split(c.run(newBinary, "board snapshot default"), "\n")
+	lines := strings.Split(c.run(binary, "board snapshot default"), "\n")
 	return lines[1 : len(lines)-1]
 }
 
 func (c *cluster) wantRecords(when string, want []string) {
 	c.t.Helper()
-	if diff := cmp.Diff(want, c.records()); diff != "" {
+	if diff := cmp.Diff(want, c.records(newBinary)); diff != "" {
 		c.t.Fatalf("the board changed %s (- before, + after):\n%s", when, diff)
 	}
 }
 
-func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
+func TestADataDirectoryGoesBackAndForthUntilTheLevelRises(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{"wal", "boltdb"} {
 		for _, snapshots := range []bool{false, true} {
@@ -70,14 +70,14 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 				loop := c.fill(oldBinary, "first")
 				snapshot("first.snap")
 				c.fill(oldBinary, "second")
-				want := c.records()
+				want := c.records(newBinary)
 				c.nodes[0].Kill()
 				c.restart(0, newBinary, holdAt(oldLevel()))
 				c.wantRecords("in the upgrade", want)
 
 				c.fill(newBinary, "third")
 				snapshot("third.snap")
-				want = c.records()
+				want = c.records(newBinary)
 				c.restart(0, oldBinary)
 				c.wantRecords("in the return to the released binary", want)
 
@@ -88,7 +88,7 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 				c.wantNextItem("claims/first-free")
 
 				snapshot("risen.snap")
-				want = c.records()
+				want = c.records(newBinary)
 				c.oldBinaryStops(0)
 				c.restart(0, newBinary)
 				c.wantRecords("when the released binary was started too late", want)
@@ -100,7 +100,7 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 // No snapshot shows the level here, so the released binary must stop at an entry of the log.
 func TestTheReleasedBinaryStopsAtTheRiseInALog(t *testing.T) {
 	t.Parallel()
-	for name, flags := range map[string][]string{"founded at the highest level": nil, "risen from level 1": {holdAt(1)}} {
+	for name, flags := range map[string][]string{"founded at the highest level": nil, "risen from the release's level": {holdAt(oldLevel())}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, 1, newBinary, flags...)
@@ -109,7 +109,7 @@ func TestTheReleasedBinaryStopsAtTheRiseInALog(t *testing.T) {
 			c.restart(0, newBinary)
 			c.awaitLevel(fsm.MaxLevel)
 			c.run(newBinary, "append facts/a 1")
-			want := c.records()
+			want := c.records(newBinary)
 			c.nodes[0].Kill()
 			c.oldBinaryStops(0)
 			c.restart(0, newBinary)
@@ -125,55 +125,30 @@ func (c *cluster) wantNextItem(key string) {
 	}
 }
 
-func TestReleasedSnapshotsAndBoardFilesRestoreWhole(t *testing.T) {
+func TestEachReleasesBackupsRestoreWhole(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, 1, oldBinary)
 	old.fill(oldBinary, "saved")
 	old.wantReleasedBackupsToRestore(newBinary)
 }
 
-func TestTheReleasedCommandLineBacksUpANewCluster(t *testing.T) {
+func TestTheReleasedCommandLineBacksUpAClusterOnlyAtItsOwnLevel(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, newBinary)
-	c.awaitLevel(fsm.MaxLevel)
-	loop := c.run(newBinary, "loop open -o name")
-	c.run(newBinary, "post claims/purged 1")
-	c.run(newBinary, "claim claims/purged --loop "+loop)
-	c.run(newBinary, "complete claims/purged --gen 1 --loop "+loop)
-	loop = c.fill(oldBinary, "saved")
-	c.run(newBinary, "purge claims/purged* --state done")
-	// The item's input leaves the history of its key.
-	c.run(newBinary, "set claims/saved-held 8 --if-version 1 --gen 1 --loop "+loop)
-	rev := c.run(newBinary, "set claims/saved-held 9 --if-version 2 --gen 1 -o template={{.rev}} --loop "+loop)
-	c.run(newBinary, "board compact --yes --before "+rev)
-	if file := c.run(newBinary, "board snapshot default"); !strings.Contains(file, `"spared"`) {
-		t.Fatal("the board spares no version")
-	}
-	c.run(oldBinary, "append facts/nested/large \""+strings.Repeat("x", 100_000)+`"`) // only a new board takes this
-	b := c.board()
-	for range 110 { // more than level 1 keeps
-		_, err := b.Append(t.Context(), "results/w1/saved", []byte("3"), client.AppendOptions{})
-		must(t, err)
-	}
-	c.useNewOperations()
+	c := startCluster(t, 1, newBinary, holdAt(oldLevel()))
+	c.awaitLevel(oldLevel(), "n0")
+	c.fill(oldBinary, "saved")
 	c.wantReleasedBackupsToRestore(oldBinary, newBinary)
 
-	c.run(oldBinary, "board fork default closed")
-	c.run(oldBinary, "board close closed --yes")
-	digest := " -o template={{.digest}}"
-	if file, live := c.run(oldBinary, "board replay closed.jsonl"+digest), c.run(oldBinary, "board describe closed"+digest); file != live {
-		t.Errorf("the file has the digest %s, and describe shows %s", file, live)
-	}
-
-	c.run(newBinary, "post claims/urgent 1 --priority 0")
-	for _, backup := range []string{"snapshot save urgent.snap", "board snapshot default --to urgent.jsonl", "board snapshot default"} {
-		if _, err := c.try(oldBinary, backup); oldLevel() > 1 { // level 1 has no priorities
-			must(t, err)
-		} else if err == nil || !strings.Contains(err.Error(), "with the new raftboard binary") {
+	c.flags = nil
+	c.restart(0, newBinary)
+	c.awaitLevel(fsm.MaxLevel)
+	c.run(oldBinary, "board describe default")
+	for _, backup := range []string{"snapshot save risen.snap", "board snapshot default --to risen.jsonl", "board snapshot default"} {
+		if _, err := c.try(oldBinary, backup); err == nil || !strings.Contains(err.Error(), "feature level") {
 			t.Errorf("%s gives %v", backup, err)
 		}
 	}
-	if left, _ := filepath.Glob(filepath.Join(c.dir, "urgent.*")); oldLevel() == 1 && len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(c.dir, "risen.*")); len(left) > 0 {
 		t.Errorf("the refused backups left %v behind", left)
 	}
 }
@@ -197,7 +172,7 @@ func (c *cluster) wantReleasedBackupsToRestore(binaries ...string) {
 			fresh.run(binary, restore)
 			for _, read := range []string{"list -o name", "history results/w1/saved --limit 200 -o jsonl", "get claims/saved-done --raw",
 				"history claims/saved-held -o jsonl", "phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
-				if got, want := fresh.run(oldBinary, read), c.run(oldBinary, read); got != want || want == "" {
+				if got, want := fresh.run(binary, read), c.run(oldBinary, read); !hasAllOf(got, want) {
 					c.t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
 				}
 			}
@@ -205,4 +180,16 @@ func (c *cluster) wantReleasedBackupsToRestore(binaries ...string) {
 			fresh.run(binary, "append results/w1/saved 4")
 		}
 	}
+}
+
+// hasAllOf tells whether an output has the words of an earlier one, in order. A newer command line may show more.
+func hasAllOf(output, earlier string) bool {
+	words := regexp.MustCompile(`[\w@/.-]+`)
+	missing := words.FindAllString(earlier, -1)
+	for _, word := range words.FindAllString(output, -1) {
+		if len(missing) > 0 && word == missing[0] {
+			missing = missing[1:]
+		}
+	}
+	return earlier != "" && len(missing) == 0
 }

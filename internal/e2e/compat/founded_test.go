@@ -13,7 +13,7 @@ import (
 )
 
 // The release founds the cluster, so it makes the certificates, the strings, the saved login and the first backups.
-func TestAClusterFoundedWithInitKeepsItsLoginsAndBackupsThroughAnUpgrade(t *testing.T) {
+func TestEachReleasesSecuredClusterKeepsItsLoginsAndBackups(t *testing.T) {
 	t.Parallel()
 	if oldLevel() < state.Level3 {
 		return // the release has no --init
@@ -34,7 +34,7 @@ func TestAClusterFoundedWithInitKeepsItsLoginsAndBackupsThroughAnUpgrade(t *test
 	c.run(oldBinary, "login "+c.run(oldBinary, invite))
 	unusedLogin := c.run(oldBinary, invite)
 	loop := c.fill(oldBinary, "first")
-	want := c.records()
+	want := c.records(oldBinary)
 	released := c.scheduledBackup(oldBinary)
 	c.await("every node has a backup", func() bool { return len(c.files("n1/backups/*.snap")) > 0 && len(c.files("n2/backups/*.snap")) > 0 })
 	kept := c.files("n?/tls/ca.*", "n[12]/backups/*.snap")
@@ -46,12 +46,21 @@ func TestAClusterFoundedWithInitKeepsItsLoginsAndBackupsThroughAnUpgrade(t *test
 		c.wantRecords(when, want)
 		c.run(oldBinary, "get facts/first")
 	}
-	roll("in the upgrade", newBinary, holdAt(oldLevel()))
-	held := c.scheduledBackup(newBinary, holdAt(oldLevel()))
-	roll("in the return to the released binary", oldBinary)
-	roll("in the second upgrade", newBinary)
+	restores := [][2]string{{released, newBinary}}
+	client := oldBinary // the oldest command line that the upgraded cluster serves
+	if needsFullStop() {
+		client = newBinary
+		c.replaceAll()
+		c.awaitHealthy()
+	} else {
+		roll("in the upgrade", newBinary, holdAt(oldLevel()))
+		restores = append(restores, [2]string{c.scheduledBackup(newBinary, holdAt(oldLevel())), oldBinary})
+		roll("in the return to the released binary", oldBinary)
+		roll("in the second upgrade", newBinary)
+	}
 	c.awaitLevel(fsm.MaxLevel)
-	risen := c.scheduledBackup(newBinary)
+	c.wantRecords("when the level rose", want)
+	restores = append(restores, [2]string{c.scheduledBackup(newBinary), newBinary})
 	now := c.files("n?/tls/ca.*", "n?/backups/*.snap")
 	for path, contents := range kept {
 		if now[path] != contents {
@@ -62,16 +71,16 @@ func TestAClusterFoundedWithInitKeepsItsLoginsAndBackupsThroughAnUpgrade(t *test
 	// Each command line takes the other's login string, and uses the login that the other saved.
 	c.run(newBinary, "logout")
 	c.run(newBinary, "login "+unusedLogin)
-	c.run(oldBinary, "complete claims/first-held --gen 1 --loop "+loop)
-	c.run(oldBinary, "logout")
-	c.run(oldBinary, "login "+c.run(newBinary, invite))
+	c.run(client, "complete claims/first-held --gen 1 --loop "+loop)
+	c.run(client, "logout")
+	c.run(client, "login "+c.run(newBinary, invite))
 	c.wantNextItem("claims/first-free")
 
 	c.nodes = append(c.nodes, late)
 	c.restart(3, newBinary, "--join", join)
 	c.awaitSameState()
 
-	for _, restore := range [][2]string{{released, newBinary}, {held, oldBinary}, {risen, newBinary}} {
+	for _, restore := range restores {
 		file, binary := restore[0], restore[1]
 		fresh := startCluster(t, 1, binary)
 		fresh.run(binary, "snapshot restore --new-cluster --yes "+file)

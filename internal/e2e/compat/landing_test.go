@@ -13,7 +13,6 @@ import (
 	"raftboard/fsm"
 )
 
-// These programs know nothing of offers, so only the board can keep them from completing an item whose work has not landed.
 func TestAReleasedProgramUnderWorkGitOnlyOffersItsResult(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, newBinary)
@@ -26,9 +25,6 @@ func TestAReleasedProgramUnderWorkGitOnlyOffersItsResult(t *testing.T) {
 {"jsonrpc":"2.0","id":2,"method":"tools/call","params":{"name":"bb_finish","arguments":{"lease":"$(sed -n 's/^lease: //p')","action":"complete","content":"result $1"}}}
 END`,
 	} {
-		if name == "bridge" && oldLevel() == 1 { // the first release has none
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			dir, home := t.TempDir(), t.TempDir()
 			expect := func(script, want string) {
@@ -57,9 +53,6 @@ END`,
 // The check of the released worker must overlap no other, and each side goes on with the other's conflicts.
 func TestAReleasedWorkerSharesABranchWithParallelChecks(t *testing.T) {
 	t.Parallel()
-	if oldLevel() < 4 { // it has no --git
-		return
-	}
 	c := startCluster(t, 1, newBinary)
 	c.awaitLevel(fsm.MaxLevel)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)

@@ -20,16 +20,26 @@ import (
 func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	t.Parallel()
 	// With a short log, a node that was away catches up from a snapshot of the other binary.
-	c := startCluster(t, 3, oldBinary, "--snapshot-threshold=32", "--trailing-logs=8", "--snapshot-interval=200ms")
+	c := newCluster(t, 3, "--snapshot-threshold=32", "--trailing-logs=8", "--snapshot-interval=200ms")
+	c.web = reserveAddrs(t, 3)
+	for i := range c.nodes {
+		c.spawn(i, oldBinary)
+	}
+	c.awaitHealthy()
 	l := startLoad(c)
+	workers := startReleasedWorkers(c)
 	// Each node is away for some writes and then leads for some, so each binary follows the other.
 	roll := func(i int, binary string, flags ...string) {
 		t.Helper()
+		workers.post()
 		c.nodes[i].Stop(patience)
 		l.awaitProgress()
+		workers.awaitResults()
+		workers.post()
 		c.restart(i, binary, flags...)
 		c.makeLeader(i)
 		l.awaitProgress()
+		workers.awaitResults()
 	}
 
 	for i := range c.nodes {
@@ -55,6 +65,7 @@ func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 
 	l.stop()
 	l.verify()
+	workers.verify()
 	c.awaitHealthy()
 	c.awaitSameState()
 }
@@ -123,7 +134,6 @@ func doJob(ctx context.Context, loop *client.Loop, worker int, job int64) error 
 		return errors.Join(fmt.Errorf("the claim of %s gives %v", key, r), err)
 	}
 	appended := succeeded(loop.Append(ctx, fmt.Sprint("facts/w", worker), value, client.AppendOptions{}))
-	// The first release does not know this command, and the client has to get by without it.
 	_, r, err = lease.CompleteAndClaimNext(ctx, client.Done{Result: value}, pattern, client.NextOptions{})
 	return errors.Join(appended, succeeded(r, err))
 }

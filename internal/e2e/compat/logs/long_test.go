@@ -12,7 +12,7 @@ import (
 )
 
 func TestLongStoredLogsReplayAsTheyRan(t *testing.T) {
-	replayStored(t, cmp.Or(os.Getenv("RELEASE"), "*"), "logs-long.gob.zst")
+	replayStored(t, cmp.Or(os.Getenv("RELEASE"), "*"), "logs-long*.gob.zst")
 }
 
 func TestReleasedLogsReplayAsTheyRan(t *testing.T) {

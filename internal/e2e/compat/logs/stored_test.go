@@ -21,18 +21,18 @@ func TestMain(m *testing.M) {
 
 func TestShortStoredLogsReplayAsTheyRan(t *testing.T) { replayStored(t, "*", "logs-short.gob.zst") }
 
-// replayStored replays one file of each release whose number matches a pattern.
-func replayStored(t *testing.T, numbers, name string) {
+// replayStored replays the files that match names, of each release whose number matches a pattern.
+func replayStored(t *testing.T, numbers, names string) {
 	t.Parallel()
-	dirs, err := filepath.Glob("../testdata/releases/" + numbers)
+	paths, err := filepath.Glob("../testdata/releases/" + numbers + "/" + names)
 	must(t, err)
-	if len(dirs) == 0 {
+	if len(paths) == 0 {
 		t.Fatal("there are no fixtures: run tools/compat.sh store")
 	}
-	for _, dir := range dirs {
-		t.Run(filepath.Base(dir), func(t *testing.T) {
+	for _, path := range paths {
+		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			t.Parallel()
-			replayFile(t, filepath.Join(dir, name))
+			replayFile(t, path)
 		})
 	}
 }

@@ -77,6 +77,26 @@ fill() {
   raftboard board settings 'threads/**:mode=shared'
   cp "$here/resumable.py" .
   python -B resumable.py begin "$1"
+  ((level >= 6)) || return 0
+  # A parent waits for two children, of which one is done. A second job waits for an answer.
+  cp "$here/waiting.sh" .
+  raftboard board settings "runs-$1/**:mode=leased"
+  raftboard post "runs-$1/sum" null
+  raftboard post "runs-$1/release" null
+  for key in sum release; do raftboard run --claim "runs-$1/$key" -- sh -e waiting.sh "runs-$1" || [ $? = 4 ]; done
+  raftboard work "runs-$1/part/2" --until-empty -- sh -e waiting.sh "runs-$1"
+  # A schedule goes by the wall clock, so it is stored paused, after it has posted.
+  raftboard trigger add "tick-$1" --every 1s --post "runs-$1/tick/"
+  raftboard run --next "runs-$1/tick/*" --wait 1m -- true
+  raftboard trigger pause "tick-$1"
+  raftboard cancel "runs-$1/tick/*" || true # it may have posted no other item
+  raftboard queue limit "claims/estimated-$1/*" --budget usd=3 --per-job usd=1
+  printf '%s\n' a b c | xargs -I ITEM raftboard post "claims/estimated-$1/ITEM" 1
+  raftboard run --claim "claims/estimated-$1/a" --max-attempts 1 -- sh -c 'kill -9 $$' || [ $? = 137 ]
+  raftboard run --claim "claims/estimated-$1/b" -- raftboard progress --add usd=1.5
+  printf "one %.0s" {1..20000} | raftboard set "results/w1/large-$1" - --text
+  printf "two %.0s" {1..20000} | raftboard set "results/w1/large-$1" - --text --if-version 1
+  printf "six %.0s" {1..20000} | raftboard post "claims/large-$1" - --text
 }
 
 spend() { echo "raftboard run --next 'claims/paid-$1/**' -- sh -ec 'raftboard progress --count usd=1 >&2; echo \$RAFTBOARD_KEY'"; }
@@ -92,6 +112,8 @@ reads() {
       "raftboard get claims/$tag-paper@1 --download in >&2; cat in/claims/$tag-paper/in.txt" \
       "raftboard results claims/$tag-paper --download out >&2; cat out/claims/$tag-paper/out.txt"
     ((level < 5)) || echo "raftboard steps claims/steps-$tag -o jsonl"
+    ((level < 6)) || printf '%s\n' "raftboard waits runs-$tag/sum -o jsonl" "raftboard get results/w1/large-$tag@"{1,2}" --raw | cksum" \
+      "raftboard queue list 'claims/estimated-$tag/*' | grep -o 'spent .*estimated)'"
   done
   ((level < 4)) || printf '%s\n' 'raftboard trigger list -o jsonl' 'raftboard attachments check --verify >&2'
 }
@@ -109,6 +131,15 @@ writes() {
     printf '%s\n' "$(spend "$tag")" "$(spend "$tag") || echo exit \$?"
   done
   echo 'python -B resumable.py resume first second'
+  ((level >= 6)) || return 0
+  for tag in first second; do
+    echo "raftboard answer runs-$tag/approval@1 yes --as ann >&2"
+    echo "raftboard work runs-$tag/part/3 --until-empty -- sh -e waiting.sh runs-$tag >&2"
+    for key in sum release; do echo "raftboard run --claim runs-$tag/$key -- sh -e waiting.sh runs-$tag"; done
+    echo "raftboard trigger resume tick-$tag >&2; raftboard run --next 'runs-$tag/tick/*' --wait 1m -I {} -- echo {} | grep -o tick-$tag"
+    echo "raftboard run --claim claims/large-$tag -- raftboard get claims/large-$tag --raw | cksum"
+    echo "raftboard run --claim claims/estimated-$tag/c -- raftboard progress --add usd=1 >&2; raftboard queue list 'claims/estimated-$tag/*' | grep -o 'spent .*estimated)'"
+  done
 }
 
 # transcribe runs each line of its input, and prints it with its output.
@@ -164,6 +195,7 @@ make_backup() {
   kill_node
   ((level < 4)) || cp -R repo data/attachments "$work/backup"
   ((level < 5)) || cp resumable.py "$work/backup"
+  ((level < 6)) || cp waiting.sh "$work/backup"
   restore snapshot 'raftboard snapshot restore all.snap --new-cluster --yes'
   restore board 'raftboard board import board.jsonl --yes'
 }

@@ -37,6 +37,10 @@ func unpack(t *testing.T, archive string) *node {
 	if out, err := exec.CommandContext(t.Context(), "tar", "-xzf", archive, "-C", n.dir).CombinedOutput(); err != nil {
 		t.Fatalf("unpacking %s: %v\n%s", archive, err, out)
 	}
+	// The promise is for the data. The program that stored it may need its upgrade steps.
+	program, err := os.ReadFile("resumable.py")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(n.dir, "resumable.py"), program, 0o600))
 	must(t, os.Symlink(binary, filepath.Join(n.dir, "raftboard")))
 	ports, releasePorts, err := localcluster.ReservePorts(3)
 	t.Cleanup(releasePorts)

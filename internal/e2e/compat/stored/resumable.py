@@ -3,7 +3,7 @@
     resumable.py begin|resume TAG...
 
 make.sh puts a copy of this script into each archive of a release's stored data. The mode "begin" runs with that
-release's Python package, and the mode "resume" with the package of this tree.
+release's Python package. The tests run the mode "resume" with the script and the package of this tree.
 """
 
 import operator
@@ -95,7 +95,7 @@ def run_item(board: raftboard.Board, tag: str) -> None:
 
 
 def main() -> None:
-    with raftboard.Board() as board:
+    with raftboard.connect() as board:
         store = RaftboardStore(board)
         for tag in TAGS:
             if MODE == "begin":

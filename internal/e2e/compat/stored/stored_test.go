@@ -10,14 +10,17 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 func TestStoredDataDirectoriesOpenWholeAndWorkGoesOn(t *testing.T) {
 	eachRelease(t, []string{"wal", "boltdb"}, func(t *testing.T, fixtures, store string) {
 		n := unpack(t, filepath.Join(fixtures, store+".tar.gz"))
-		flags := []string{"--log-store", store, "--attachments="} // the default of serve, which demo-node changes
-		n.start(n.file("level"), flags...)
-		n.follow("records.txt")
+		flags := []string{"--log-store", store, "--attachments="}          // the default of serve, which demo-node changes
+		if level := n.file("level"); level == strconv.Itoa(state.Level6) { // a node cannot be held at an older one
+			n.start(level, flags...)
+			n.follow("records.txt")
+		}
 		n.start(strconv.Itoa(boardpb.MaxLevel), flags...)
 		n.follow("records.txt")
 		n.follow("use.txt")

@@ -1,6 +1,6 @@
 // Command samplelogs packs recordings of the state machine as fixtures for a release. Its first argument is the directory
 // of the recordings. It takes those of all test scripts, and a sample of the others. Its second argument is the
-// directory in which it writes one file with the short recordings and one with the long ones.
+// directory in which it writes one file with the short recordings and two with the long ones.
 package main
 
 import (
@@ -70,7 +70,8 @@ func main() {
 		}
 	}
 	write("logs-short.gob.zst", short)
-	write("logs-long.gob.zst", long)
+	write("logs-long.gob.zst", long[:len(long)/2])
+	write("logs-long-2.gob.zst", long[len(long)/2:])
 }
 
 func (rec recording) commands() (n int) {
