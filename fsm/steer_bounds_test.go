@@ -107,6 +107,7 @@ func backlogKeptBack(t testing.TB, how string, n, claimable int) *queueRig {
 	case "limited":
 		r.must(`op queue_set {pattern: "claims/back-*" max_running: 1}`)
 		r.must("claim claims/back-0 24h")
+		r.loop = r.open("w1", "other") // a loop pays once for holding a second item
 	}
 	r.postMany(claimable, &boardpb.Item{Key: "claims/job-%d"})
 	return r

@@ -14,6 +14,9 @@ import (
 // `raftboard why KEY` explains an item in rows. This file makes the rows about what the item waits for, who may claim it,
 // and what waits for it.
 
+// beyondScope stands in for the state of an item that the reader's credential does not cover.
+const beyondScope = ", which this token does not cover"
+
 // whyBlocked says what an item waits for, and whether it waits in vain.
 func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
@@ -24,6 +27,10 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 		rows = whySuspended(b, l)
 	}
 	for _, key := range unmetNeeds(b, l, whyWaiting) {
+		if !b.Scope().Reaches(key) {
+			rows = append(rows, WhyRow{What: "needs", About: key + beyondScope})
+			continue
+		}
 		need := b.Lease(key)
 		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})
 	}
@@ -66,6 +73,9 @@ func blockers(from leaseSource, l *boardpb.Lease, limit int) []string {
 }
 
 func whyAfter(b *state.Board, entry string) WhyRow {
+	if !b.Scope().Covers(entry) {
+		return WhyRow{What: "after", About: entry + beyondScope}
+	}
 	p, _ := state.ParsePattern(entry)
 	if p.Literal() {
 		l := b.Lease(entry)
@@ -100,6 +110,8 @@ func whyAfter(b *state.Board, entry string) WhyRow {
 
 func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 	switch {
+	case !b.Scope().Reaches(cause.Key):
+		return WhyRow{What: "stuck", About: "it cannot run until somebody acts on another item" + beyondScope}
 	case cause.Cancelled:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
@@ -130,6 +142,9 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	if hold := b.HoldOn(key); hold.Why != "" && (l == nil || l.State == free) {
 		row := WhyRow{What: "limited", Who: hold.Rule.Author, Since: hold.Rule.WallMs, About: holdText(hold), Wording: hint.New("{queue-list}")}
+		if hold.Budget != nil && !b.Scope().Covers(hold.Rule.Pattern) { // the sums would tell of the rule's other items
+			row.About = hold.Rule.Pattern + " has no room in its budget " + budgettext.Format(hold.Budget.Budget)
+		}
 		if hold.Why == boardpb.FieldPaused {
 			row.What, row.Wording = "paused", hint.New("{queue-resume $pattern}", hold.Rule.Pattern)
 		} else if hold.Stops() {
@@ -164,7 +179,7 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	var keys []string
 	collect := func(other *boardpb.Lease) bool {
-		if !slices.Contains(keys, other.Key) {
+		if b.Scope().Reaches(other.Key) && !slices.Contains(keys, other.Key) {
 			keys = append(keys, other.Key)
 		}
 		return len(keys) <= whyWaiting

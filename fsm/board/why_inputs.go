@@ -44,7 +44,7 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 	}
 	row := WhyRow{What: "input", About: marktext.Doubtful(name)}
 	b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
-		found := lineage.HasDoubtfulResult(used)
+		found := b.Scope().Reaches(used.Key) && lineage.HasDoubtfulResult(used)
 		if found {
 			row.Wording = hint.New("{why $key}", strings.Clone(used.Key))
 		}
@@ -63,7 +63,7 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	// add makes a row for the item used if its result was sent back, or is outdated itself. It tells whether more rows fit.
 	add := func(used *boardpb.Lease, sentBack bool) bool {
 		isOutdatedItself := marked != "" && used.State == done && lineage.OutdatedBy(used) != ""
-		mayAdd := len(rows) < whyWaiting && !named[used.Key]
+		mayAdd := len(rows) < whyWaiting && !named[used.Key] && b.Scope().Reaches(used.Key)
 		if mayAdd && (sentBack || isOutdatedItself) {
 			key := strings.Clone(used.Key)
 			row := WhyRow{What: "outdated", About: "it rests on the result of " + key + ", which is outdated", Wording: hint.New("{why $key}", key)}
@@ -90,7 +90,7 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			add(cause, sentBack)
 		}
 	}
-	if len(rows) == 0 && marked != "" { // the recorded source has been removed from the board
+	if len(rows) == 0 && marked != "" { // the recorded source has been removed from the board, or the reader may not see it
 		rows = append(rows, WhyRow{What: "outdated", About: marktext.Outdated(marked)})
 	}
 	return rows

@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -22,6 +23,9 @@ func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
 	w := b.JobWait(l.Key, l.Wait)
 	row := WhyRow{What: "waiting", Since: w.GetWallMs(), EndsIn: FreeIn(b, l), Wording: hint.New("{waits $key}", l.Key),
 		About: fmt.Sprintf("its job waits at %q for %d of %d items", l.Wait, w.GetPending(), w.GetPending()+w.GetDone()+w.GetFailed())}
+	if AwaitsBeyondScope(b, w) {
+		row.About = fmt.Sprintf("its job waits at %q, also for items that this token does not cover", l.Wait)
+	}
 	if l.Sleeping {
 		row.What, row.About, row.Wording = "sleeping", fmt.Sprintf("its job sleeps at %q", l.Wait), nil
 	}
@@ -36,6 +40,21 @@ func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
 		return len(rows) <= whyWaiting
 	})
 	return rows
+}
+
+// AwaitsBeyondScope tells whether the counts of a wait include items that the reader may not see.
+func AwaitsBeyondScope(b *state.Board, w *boardpb.JobWait) (beyond bool) {
+	if b.Scope() == nil || w == nil {
+		return false
+	}
+	if slices.ContainsFunc(w.Patterns, func(p string) bool { return !b.Scope().Covers(p) }) {
+		return true
+	}
+	b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool {
+		beyond = !b.Scope().Reaches(a.Item)
+		return !beyond
+	})
+	return beyond
 }
 
 func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
@@ -172,6 +191,9 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	children, unfinished, failed := 0, 0, 0
 	const childrenWait = "" // the wait without a name lists the job's children
 	b.AwaitedItems(l.Key, childrenWait, "", func(a *boardpb.Awaited) bool {
+		if !b.Scope().Reaches(a.Item) {
+			return true
+		}
 		children++
 		if child := b.Lease(a.Item); child.Pending() {
 			unfinished++

@@ -94,7 +94,8 @@ func placeOf(p *boardpb.Process) string {
 func hasUnknownHolder(b *state.Board, item *boardpb.Lease) (found bool) {
 	space := b.Schema().Find(item.Key).Pattern
 	b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, space.Prefix(), func(key string, l *boardpb.Lease) bool {
-		found = space.Match(key) && leaseinfo.IsWorkFor(item, l.Owner) && state.WorkerOf(b.Loop(l.Loop)) == ""
+		isShown := space.Match(key) && b.Scope().Reaches(key)
+		found = isShown && leaseinfo.IsWorkFor(item, l.Owner) && state.WorkerOf(b.Loop(l.Loop)) == ""
 		return !found
 	})
 	return found

@@ -180,7 +180,7 @@ func (g *graphWalk) addDependents(n *Node) {
 		return g.read < dependentsRead && (g.hasRoomAt(n.Level+1) || needers < edgesPerNode)
 	})
 	g.b.Followers(n.lease, func(l *boardpb.Lease) bool {
-		if !link(l, true) {
+		if !link(l, true) && g.visible(l.Key) {
 			n.MoreDependents++
 		}
 		return g.read < dependentsRead

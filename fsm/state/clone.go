@@ -13,7 +13,7 @@ func copyLoop(to, l *boardpb.Loop) *boardpb.Loop {
 	to.TtlMs, to.OpenedTMs, to.OpenedWallMs, to.LastTMs = l.TtlMs, l.OpenedTMs, l.OpenedWallMs, l.LastTMs
 	to.CheckTMs, to.RenewedTMs, to.RenewedFloor, to.Floor = l.CheckTMs, l.RenewedTMs, l.RenewedFloor, l.Floor
 	to.State, to.EndedTMs, to.EndedWallMs, to.EndedWhy = l.State, l.EndedTMs, l.EndedWallMs, l.EndedWhy
-	to.Holds, to.Untold, to.Process = l.Holds, l.Untold, l.Process
+	to.Holds, to.Untold, to.Process, to.HeldTogether = l.Holds, l.Untold, l.Process, l.HeldTogether
 	return to
 }
 

@@ -188,6 +188,7 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 			e.flagField(6, v.FinishesWork)
 		}
 	}
+	e.textField(22, v.HeldTogether) // 21 marks the process
 	return e.sum()
 }
 

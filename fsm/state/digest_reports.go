@@ -48,6 +48,7 @@ func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 		e.u64(28)
 		e.message(v.Lost, nil)
 	}
+	e.textField(29, v.Covers)
 	e.u64(0)
 	return e.sum()
 }

@@ -45,6 +45,15 @@ func (s *KeyScope) Overlaps(p Pattern) bool {
 	return s == nil || slices.ContainsFunc(s.patterns, p.Overlaps)
 }
 
+// Covers tells whether all keys of a pattern are within the scope. A text that is no pattern is within no limited scope.
+func (s *KeyScope) Covers(pattern string) bool {
+	if s == nil {
+		return true
+	}
+	wanted, problem := ParsePattern(pattern)
+	return problem == "" && slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Covers(wanted) })
+}
+
 // withholds tells whether e is the input of a triggered item whose cause is outside the scope. Such an input cites its cause
 // first.
 func (s *KeyScope) withholds(e *boardpb.Entry) bool {

@@ -246,8 +246,8 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		l.Execution = x.head.execution
 	}
 	if was, is := holder(old), holder(l); was != is {
-		x.addHold(was, -1)
-		x.addHold(is, +1)
+		x.addHold(was, l.Key, -1)
+		x.addHold(is, l.Key, +1)
 	}
 	leaseTable.put(x, l.Key, l, false)
 	x.updateDependents(old, l)
@@ -263,9 +263,12 @@ func holder(l *boardpb.Lease) string {
 	return ""
 }
 
-func (x *Txn) addHold(loop string, n int) {
+func (x *Txn) addHold(loop, key string, n int) {
 	if old := x.Loop(loop); old != nil {
 		l := x.CloneLoop(old)
+		if n > 0 {
+			x.noteHeldTogether(l, key)
+		}
 		l.Holds = uint32(int(l.Holds) + n)
 		x.PutLoop(l)
 	}

@@ -63,7 +63,7 @@ func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 		in.lost.follow(v, sign)
 		return
 	}
-	bytes := 4*len(v.Key) + len(v.SharesKey) + len(v.Progress) + len(v.Process.GetPattern())
+	bytes := 4*len(v.Key) + len(v.SharesKey) + len(v.Covers) + len(v.Progress) + len(v.Process.GetPattern())
 	for _, piece := range v.Output {
 		bytes += len(piece.GetData())
 	}

@@ -77,6 +77,7 @@ export type Attempt = {
   failed_files?: number;
   last_line?: string;
   log_gone?: boolean;
+  log_withheld?: boolean;
   printed_bytes?: number;
   process?: Process;
   progress?: string;
@@ -1952,9 +1953,9 @@ export interface Answers {
     closed: boolean;
     bytes: number;
     max_bytes: number;
-    completes: number;
     without: string[];
     queues: Counts[];
+    completes?: number;
   };
   /** GET /v1/boards/{board}/diff */
   getDiff: {

@@ -156,7 +156,9 @@ func LastToPrint(log *wirepb.LogsAnswer) *wirepb.AttemptRow {
 
 // Caveats says in what ways a log is not simply what its attempt printed.
 func Caveats(a *wirepb.AttemptRow) (notes []string) {
-	if a.SharesKey != "" && a.LogGone {
+	if a.LogWithheld {
+		notes = append(notes, "its log is withheld, because its job may also have run items that this token does not cover")
+	} else if a.SharesKey != "" && a.LogGone {
 		notes = append(notes, "its batch's log is gone: either "+a.SharesKey+", which stored it, was removed, or the board needed the room")
 	} else if a.SharesKey != "" {
 		notes = append(notes, "it shares one log with its batch, which is shown to those who may read "+a.SharesKey)

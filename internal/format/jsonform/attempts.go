@@ -76,6 +76,7 @@ func Attempt(row *wirepb.AttemptRow) Object {
 	o.AddSet("printed_bytes", row.PrintedBytes)
 	o.AddSet("stdout_is_result", row.StdoutIsResult)
 	o.AddSet("log_gone", row.LogGone)
+	o.AddSet("log_withheld", row.LogWithheld)
 	o.AddSet("failed_files", row.FailedFiles)
 	o.AddSet("rejected", row.Rejected)
 	o.AddSet("shares_key", row.SharesKey)

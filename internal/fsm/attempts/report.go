@@ -42,6 +42,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 			Hint: "report under the name that claimed the item"}
 	}
 	log := changedLog(x, l, p)
+	x.NoteLogCovers(log, p.Loop)
 	addOutput(x, log, o)
 	if o.StdoutIsResult && p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED {
 		log.StdoutIsResult = true
@@ -58,7 +59,28 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	}
 	log.Last, log.Rejected = log.Last || o.Last, log.Rejected || o.Rejected
 	x.PutAttemptLog(log)
+	noteShared(x, o)
 	return storeCounts(x, l, p, o)
+}
+
+// noteShared records in the log that a report links to, which may be of another loop, that it is also about the report's item.
+func noteShared(x *state.Txn, o *boardpb.AttemptReport) {
+	if o.SharesKey == "" || !x.AtLevel(state.Level7) {
+		return
+	}
+	l := x.Lease(o.SharesKey)
+	p := Find(l, o.SharesGeneration)
+	if p.GetOwner() != state.Principal(x.Command().Actor) {
+		return
+	}
+	// Most links are within a batch that the log covers already, and copying the log for each would be slow.
+	if covered, problem := state.ParsePattern(x.AttemptLog(l.Key, p.Generation).GetCovers()); problem == "" && covered.Match(o.Key) {
+		return
+	}
+	log := changedLog(x, l, p)
+	x.NoteLogCovers(log, p.Loop)
+	state.NoteLogShared(log, o.Key)
+	x.PutAttemptLog(log)
 }
 
 // Find returns the attempt of a generation if the lease lists it, or nil.

@@ -21,7 +21,7 @@ func attemptRoutes() group {
 	}, shapes: shapes{
 		"Attempt": `key generation:int attempt?:int worker process?:Process began_wall_ms?:int ran_ms:int ended_by? reason? quiet_ms?:int
 			last_line? progress? progress_wall_ms?:int counts?:{number} printed_bytes?:int stdout_is_result?:bool log_gone?:bool failed_files?:int
-			rejected?:bool shares_key? stopped?:bool`,
+			rejected?:bool log_withheld?:bool shares_key? stopped?:bool`,
 		"LogPiece": "stdout:bool text data? dropped?:int",
 		"Process":  "host pid:int slot?:int worker_id? pattern? backs_off_alone?:bool",
 		"ProcessRow": `process:Process failures:int backing_off:bool probe_in_ms?:int rides_out_ms?:int failing_slots?:[int] failing_groups?:[string]

@@ -32,7 +32,11 @@ type securedNode struct {
 
 // runSecured tests a node whose user has issued its certificate, and has put the authority's key into ca.crt.
 func runSecured(t *testing.T, test func(*testing.T, *securedNode)) {
-	runWithTLS(t, func(cfg *transport.Config) certs.Paths {
+	runWithTLS(t, certify(t), test)
+}
+
+func certify(t *testing.T) func(*transport.Config) certs.Paths {
+	return func(cfg *transport.Config) certs.Paths {
 		authority, err := certs.NewAuthority("test")
 		must(t, err)
 		pair, err := authority.Issue(certs.Request{Name: cfg.Name, Hosts: strings.Split(cfg.GRPCAddr, ":")[:1], Nodes: true, TTL: 24 * time.Hour})
@@ -43,7 +47,7 @@ func runSecured(t *testing.T, test func(*testing.T, *securedNode)) {
 		cfg.TLS.CA = dir + "/ca.crt"
 		must(t, os.WriteFile(cfg.TLS.CA, slices.Concat(authority.Cert, authority.Key), 0o600))
 		return cfg.TLS
-	}, test)
+	}
 }
 
 // runFounded tests a node that manages its own certificates.

@@ -2,10 +2,14 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
+	"slices"
 	"time"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -17,8 +21,8 @@ func searchRoutes() group {
 			handler: handle(selectValues), answer: "rev:int keys:[Selected] total:int"},
 		{method: "GET", path: onBoard + "/search", id: "search", summary: "Find keys and items by text, status or holder",
 			handler: handle(search), answer: "rev:int matches:[Match] total?:int next?"},
-		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue, in constant time",
-			handler: handle(getCounts), answer: "rev:int incarnation time:time closed:bool bytes:int max_bytes:int completes:int without:[string] queues:[Counts]"},
+		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue",
+			handler: handle(getCounts), answer: "rev:int incarnation time:time closed:bool bytes:int max_bytes:int completes?:int without:[string] queues:[Counts]"},
 	}, shapes: shapes{
 		"Hit":      "ref kind key author time:time score:number snippet bytes:int truncated?:bool summary? source? superseded?:bool ...Mark",
 		"Selected": "...Entry ...Mark score?:number",
@@ -108,18 +112,49 @@ func getCounts(q *request, in *reading) (jsonform.Object, error) {
 	}
 	head := board.GetHead()
 	settings := jsonform.EffectiveSettings(head.GetSettings())
-	queues := []jsonform.Object{}
-	for i, space := range settings.GetNamespaces() {
-		if jsonform.ModeWord(space.Mode) == "leased" {
-			queues = append(queues, jsonform.Counts(board.Counts[i]))
-		}
+	queues, err := q.queueCounts(board, q.readOptions(*in))
+	if err != nil {
+		return nil, err
 	}
 	without := []string{} // the features that the board has turned off
 	for _, feature := range settings.GetWithout() {
 		without = append(without, jsonform.EnumWord(feature.String(), "SURFACE_"))
 	}
 	// The board's own clock stands still while nothing happens, so the time is the node's.
-	return jsonform.Obj("rev", read.Rev, "incarnation", head.GetIncarnation(), "time", jsonform.Time(time.Now().UnixMilli()),
-		"closed", head.GetClosedRev() > 0, "bytes", head.GetLiveBytes(), "max_bytes", jsonform.LimitBytes(board),
-		"completes", head.GetCounters().GetCompletes(), "without", without, "queues", queues), nil
+	o := jsonform.Obj("rev", read.Rev, "incarnation", head.GetIncarnation(), "time", jsonform.Time(time.Now().UnixMilli()),
+		"closed", head.GetClosedRev() > 0, "bytes", head.GetLiveBytes(), "max_bytes", jsonform.LimitBytes(board))
+	if seesAllNamespaces(board) {
+		o.Add("completes", head.GetCounters().GetCompletes())
+	}
+	return append(o, jsonform.Obj("without", without, "queues", jsonform.Each(queues, jsonform.Counts))...), nil
+}
+
+// seesAllNamespaces is false for a token that is limited to some keys, whose description has no counters.
+func seesAllNamespaces(board *wirepb.DescribeAnswer) bool {
+	return board.GetHead().GetCounters() != nil
+}
+
+// queueCounts has a row for each leased namespace. A token that covers only a part of one gets a row for that part.
+func (q *request) queueCounts(board *wirepb.DescribeAnswer, opts client.ReadOptions) (queues []*boardpb.NamespaceCounts, _ error) {
+	for _, space := range jsonform.EffectiveSettings(board.GetHead().GetSettings()).GetNamespaces() {
+		if counts := jsonform.CountsOf(board.Counts, space.Pattern); counts != nil && space.Mode == boardpb.Mode_MODE_LEASED {
+			queues = append(queues, counts)
+		}
+	}
+	if seesAllNamespaces(board) {
+		return queues, nil
+	}
+	own, _, err := q.caller.Client.OwnCredential(q.ctx, q.caller.Actor)
+	for _, pattern := range own.GetKeys() {
+		if slices.ContainsFunc(queues, func(c *boardpb.NamespaceCounts) bool { return keyset.Match(pattern, c.Pattern) }) {
+			continue // the rows of whole namespaces stand for it
+		}
+		part, _, err := q.board.Queue(q.ctx, pattern, opts)
+		if err == nil {
+			queues = append(queues, part.Counts)
+		} else if isNoQueue := errors.Is(err, client.ErrWrongMode) || errors.Is(err, client.ErrUndeclaredNamespace); !isNoQueue {
+			return nil, err
+		}
+	}
+	return queues, err
 }

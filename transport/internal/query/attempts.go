@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
@@ -22,25 +23,32 @@ import (
 func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) }
 
 // outputOf returns the log that has an attempt's output. If one job ran a batch of items, they share the log of one item, and
-// SharesKey is that item's key. The result is nil if the shared log is gone, or the reader may not see it.
-func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *boardpb.AttemptLog {
-	switch {
-	case a.Log.SharesKey == "":
-		return a.Log
-	case mayReadKey(b, actor, a.Log.SharesKey) != nil:
-		return nil
+// SharesKey is that item's key. The result is nil if the shared log is gone, or if it is withheld from the reader.
+func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) (log *boardpb.AttemptLog, withheld bool) {
+	log, owner := a.Log, a.Grant.Owner
+	if key := log.SharesKey; key != "" {
+		if !b.Scope().Reaches(key) {
+			return nil, true
+		}
+		log, owner = b.AttemptLog(key, log.SharesGeneration), attempts.Find(b.Lease(key), log.SharesGeneration).GetOwner()
 	}
-	return b.AttemptLog(a.Log.SharesKey, a.Log.SharesGeneration)
+	if state.HasText(log) && !mayReadLog(b, actor, owner, log) {
+		return nil, true
+	}
+	return log, false
 }
 
 func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *wirepb.AttemptRow {
 	own := a.Log
-	log := outputOf(b, actor, a) // the same as own, unless the attempt shares the log of a batch
+	log, withheld := outputOf(b, actor, a) // the same as own, unless the attempt shares the log of a batch
 	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
 		BeganWallMs: own.BeganWallMs, EndedBy: a.Grant.EndedBy, Reason: a.Grant.Reason, Stopped: leaseinfo.WasStopped(a.Grant), Counts: a.Counts, SharesKey: own.SharesKey,
 		Progress: oneLine([]byte(cmp.Or(own.Progress, log.GetProgress())), boardpb.MaxProgressBytes), ProgressWallMs: cmp.Or(own.ProgressWallMs, log.GetProgressWallMs()),
 		PrintedBytes: log.GetStdoutBytes() + log.GetStderrBytes(), StdoutIsResult: log.GetStdoutIsResult(), Rejected: own.Rejected || log.GetRejected(),
-		LastLine: lastLine(log.GetOutput()), LogGone: a.LogGone || log == nil && mayReadKey(b, actor, own.SharesKey) == nil}
+		LastLine: lastLine(log.GetOutput()), LogGone: a.LogGone || log == nil && !withheld, LogWithheld: withheld}
+	if own.Progress != "" && !mayReadLog(b, actor, a.Grant.Owner, own) {
+		row.Progress, row.ProgressWallMs, row.LogWithheld = "", 0, true
+	}
 	if failed := b.ItemReview(own.Key).GetFailed(); failed.GetGeneration() == own.Generation {
 		row.FailedFiles = uint32(len(failed.GetAttachments()))
 	}
@@ -67,14 +75,14 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 
 // lastReport returns at most one row for the query "why". If an item is neither held nor done, the row has the last progress that
 // its previous attempt reported. A worker uses that report to say where it has kept the job's output.
-func lastReport(b *state.Board, l *boardpb.Lease) []*wirepb.WhyRow {
+func lastReport(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) []*wirepb.WhyRow {
 	if len(l.GetPrevious()) == 0 || l.State == boardpb.LeaseState_LEASE_STATE_HELD || l.State == boardpb.LeaseState_LEASE_STATE_DONE {
 		return nil
 	}
 	log := b.AttemptLog(l.Key, l.Previous[0].Generation)
 	text := oneLine([]byte(log.GetProgress()), boardpb.MaxProgressBytes)
-	// The text is empty, or the row with the reason of the failure shows it already.
-	if strings.Contains(l.Previous[0].Reason, text) {
+	// The text is empty, or the row with the reason of the failure shows it already, or it may be about other items.
+	if strings.Contains(l.Previous[0].Reason, text) || !mayReadLog(b, actor, l.Previous[0].Owner, log) {
 		return nil
 	}
 	return []*wirepb.WhyRow{{What: "reported", Who: l.Previous[0].Owner, About: strconv.Quote(text), SinceWallMs: log.GetProgressWallMs()}}

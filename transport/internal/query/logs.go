@@ -38,7 +38,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 		return cmp.Or(q.Attempt, a.Log.Number) == a.Log.Number && cmp.Or(q.Generation, a.Log.Generation) == a.Log.Generation
 	})
 	if at >= 0 {
-		log := outputOf(b, actor, all[at])
+		log, _ := outputOf(b, actor, all[at])
 		newest := at == 0
 		out.Generation = all[at].Log.Generation
 		out.More = mayPrint(all[at], log, nowMs(b), newest)

@@ -37,7 +37,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
 	out.Open = b.OpenRule(pattern) != ""
-	out.Rules = ruleRows(b, actor, pattern)
+	out.Rules = ruleRows(b, pattern)
 	// Owed items are those that triggers have yet to post. Blocked includes them, so that whoever waits for the queue waits for them too.
 	out.Owed = b.OwedItems(pattern)
 	out.Counts.Blocked += out.Owed
@@ -49,7 +49,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	}
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
-			shown := state.CloneLease(l)
+			shown := state.CloneLease(shownLease(b, l))
 			shown.Needs, shown.After = nil, nil // these lists can be long, and those of ten parked items would not fit into an answer
 			out.Parked = append(out.Parked, shown)
 		}

@@ -194,8 +194,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)
 	case *wirepb.ReadRequest_Describe:
-		answer.Answer = &wirepb.ReadResponse_Describe{Describe: &wirepb.DescribeAnswer{Head: b.Head(), Counts: b.Counts(), Digest: digestOf(b), Room: room(b),
-			Backlogs: board.BacklogsOf(b, state.Principal(actor))}}
+		answer.Answer = &wirepb.ReadResponse_Describe{Describe: describe(b, actor)}
 	case *wirepb.ReadRequest_Stats:
 		answer.Answer = &wirepb.ReadResponse_Stats{Stats: stats(b, q.Stats)}
 	case *wirepb.ReadRequest_Members:
@@ -235,7 +234,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 // get answers with the value of a key. If the key has none, get returns a refusal, but still fills in the key's lease and mode.
 func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entry, count, lease, mode, refused := board.Get(b, q.Key)
-	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: lease, Mode: mode, Mark: b.Mark(entry)}}
+	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: shownLease(b, lease), Mode: mode, Mark: b.Mark(entry)}}
 	// A held item gets the notes on its input, unless the read is of an earlier rev (Past) or of a single execution (Within).
 	if lease.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && !b.Past() && b.Within() == "" {
 		answer.GetGet().InputNotes = InputNotes(b, lease)
@@ -253,6 +252,9 @@ func history(b *state.Board, q *wirepb.HistoryQuery, answer *wirepb.ReadResponse
 
 func dump(b *state.Board, q *wirepb.DumpQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entries, leases, next, refused := board.Dump(b, q.Namespace, q.Limit, q.After)
+	for i, l := range leases {
+		leases[i] = shownLease(b, l)
+	}
 	answer.Answer = &wirepb.ReadResponse_Dump{Dump: &wirepb.DumpAnswer{Entries: entries, Leases: leases, Next: next,
 		Marks: board.Marks(b, entries...)}}
 	return refused
@@ -336,7 +338,7 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})
 	}
-	out.Rows = append(out.Rows, lastReport(b, b.Lease(q.Key))...)
+	out.Rows = append(out.Rows, lastReport(b, actor, b.Lease(q.Key))...)
 	out.Rows = append(out.Rows, whySteps(b, q.Key)...)
 	answer.Answer = &wirepb.ReadResponse_Why{Why: out}
 	return nil
@@ -373,7 +375,7 @@ func leases(b *state.Board, actor *boardpb.Actor, q *wirepb.LeasesQuery, answer 
 }
 
 func leaseRow(b *state.Board, actor *boardpb.Actor, row board.LeaseRow) *wirepb.LeaseRow {
-	out := &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
+	out := &wirepb.LeaseRow{Lease: shownLease(b, row.Lease), ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
 		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease),
 		Running: runningRow(b, actor, row.Lease), Landing: presentLanding(b, row.Lease)}
 	if out.Status == boardpb.ItemStatus_ITEM_STATUS_READY {
@@ -421,9 +423,13 @@ func BoardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 		}
 		b := view.Board(name)
 		head := b.Head()
-		rows = append(rows, &wirepb.BoardRow{Name: name, Rev: b.Rev(), Incarnation: b.Incarnation(), Keys: head.Keys, ClosedRev: head.ClosedRev,
+		row := &wirepb.BoardRow{Name: name, Rev: b.Rev(), Incarnation: b.Incarnation(), Keys: head.Keys, ClosedRev: head.ClosedRev,
 			LiveBytes: head.LiveBytes, Implicit: b.Implicit(), OldestRev: b.OldestRev(), OldestWhy: board.OldestWhy(b),
-			MaxBytes: cmp.Or(head.Settings.GetMaxBoardBytes(), state.DefaultBoardBytes), MemoryBytes: b.Memory()})
+			MaxBytes: cmp.Or(head.Settings.GetMaxBoardBytes(), state.DefaultBoardBytes), MemoryBytes: b.Memory()}
+		if state.ScopeOf(view.Cluster(), actor) != nil { // it would count keys that the caller may not see
+			row.Keys = 0
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }

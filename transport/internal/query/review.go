@@ -25,7 +25,7 @@ func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, ans
 		if refused != nil && refused.Code != boardpb.Code_CODE_NOT_FOUND {
 			return refused
 		}
-		out.Lease, out.Review = lease, b.ItemReview(q.Key)
+		out.Lease, out.Review = shownLease(b, lease), b.ItemReview(q.Key)
 	}
 	review, offer := out.Review, out.Review.GetOffer()
 	// The offered result is left out unless the caller asks for it and may read it.

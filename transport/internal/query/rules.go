@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -13,18 +12,16 @@ import (
 )
 
 // ruleRows lists the queue rules, such as pauses and rate limits, that overlap a pattern and govern keys that the caller may read.
-func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wirepb.RuleRow) {
-	scope := board.CredentialByID(b.Cluster(), actor.GetCredential()).GetKeys()
+func ruleRows(b *state.Board, p state.Pattern) (rows []*wirepb.RuleRow) {
 	for _, r := range b.RuleStates() {
-		inScope := len(scope) == 0 || slices.ContainsFunc(scope, func(keys string) bool {
-			allowed, _ := state.ParsePattern(keys) // checked when the credential was made
-			return allowed.Overlaps(r.Matcher)
-		})
-		if inScope && r.Matcher.Overlaps(p) {
+		if b.Scope().Overlaps(r.Matcher) && r.Matcher.Overlaps(p) {
 			rule := state.CloneRule(r.QueueRule)
 			rule.Grants = nil
 			// Hold(1, 1) asks whether the rule would refuse one more claim now.
 			row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
+			if !b.Scope().Covers(r.Pattern) {
+				narrowRule(b, r, row)
+			}
 			// The row gets the first warning that this rule holds up the items of a trigger.
 			b.Triggers(func(t *boardpb.Trigger) bool {
 				row.Warning = holdsUpNotices(b, r, t)
@@ -41,7 +38,7 @@ func readRules(b *state.Board, actor *boardpb.Actor, q *wirepb.RulesQuery, answe
 	if why != "" {
 		return refusal.BadField("pattern", fmt.Sprintf("pattern %+q: %s", refusal.Clip(q.Pattern, 80), why), "leave it out to list all rules")
 	}
-	rows := ruleRows(b, actor, p)
+	rows := ruleRows(b, p)
 	for _, row := range rows {
 		if mayReadKey(b, actor, row.Rule.Pattern) == nil {
 			row.Counts = board.CountsOf(b, row.Rule.Pattern)

@@ -22,7 +22,7 @@ func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) strin
 	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {
 		return ""
 	}
-	if !r.Matcher.HasItemsOf(t.Post) || !b.Scope().Overlaps(r.Matcher) {
+	if !r.Matcher.HasItemsOf(t.Post) || !b.Scope().Overlaps(r.Matcher) || !showsTrigger(b, t) {
 		return ""
 	}
 	return fmt.Sprintf("the rule of %s covers %s*, so it can hold up the notices of the trigger %s; move the rule to a pattern that leaves them out", r.Pattern, t.Post, t.Name)
@@ -57,15 +57,10 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 	for _, row := range slices.SortedFunc(maps.Values(byRev), func(x, y *wirepb.TriggerRow) int {
 		return cmp.Or(cmp.Compare(x.Trigger.Name, y.Trigger.Name), cmp.Compare(x.Trigger.Rev, y.Trigger.Rev))
 	}) {
-		on, _ := state.ParsePattern(row.Trigger.On) // checked when it was added
-		// The caller sees a trigger if its credential covers some of the keys that the trigger watches, or some that it posts.
-		if items, _ := state.ParsePattern(row.Trigger.Post + "*"); b.Scope().Overlaps(on) || b.Scope().Overlaps(items) {
-			row.Trigger = proto.CloneOf(row.Trigger)
-			row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // the caller may not be allowed to see the key in FromKey
-			// A schedule is judged by the key of its last item. If it has none yet, a made-up key under its prefix stands in.
-			if s := row.Trigger.Schedule; s != nil && !b.Scope().Reaches(cmp.Or(row.Trigger.Progress.LastItem, row.Trigger.Post+"1")) {
-				s.Value = nil // the schedule's value is the input of items that the caller may not read
-			}
+		row.Trigger = proto.CloneOf(row.Trigger)
+		row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // the caller may not be allowed to see the key in FromKey
+		narrowTrigger(b.Scope(), row)
+		if hasEnded := row.Removed && row.Waiting == 0; showsTrigger(b, row.Trigger) && !hasEnded {
 			out.Triggers = append(out.Triggers, row)
 		}
 	}

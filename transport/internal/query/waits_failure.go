@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
@@ -22,9 +23,14 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 	if b.Scope() != nil {
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
+	// The waiting job needs the counts, and has no such items unless it has changed its credential.
+	hidesCounts := !forJob && board.AwaitsBeyondScope(b, w)
+	if hidesCounts {
+		row.Wait.Pending, row.Wait.Done, row.Wait.Failed, row.Wait.Doubtful = 0, 0, 0, 0
+	}
 	if w.State == boardpb.JobWait_STATE_OVER {
 		hasGoneOn := w.GoneOnAt > 0 && !forJob
-		row.Failure = failureOfWait(b, w, hasGoneOn)
+		row.Failure = failureOfWait(b, w, hasGoneOn, hidesCounts)
 	} else if w.UntilTMs > 0 {
 		row.EndsInMs = max(1, w.UntilTMs-b.T())
 	}
@@ -34,7 +40,7 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 // failureOfWait is "" if a wait has all its results. Otherwise it describes only the first item that lacks a result. The text must
 // be short, because it is stored as the reason if the waiting item is parked. hasGoneOn says that the job has continued after this
 // failure.
-func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
+func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn, hidesCounts bool) string {
 	if len(w.Circle) > 0 {
 		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
 	}
@@ -43,6 +49,9 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 		return ""
 	}
 	text := fmt.Sprintf("the wait %q lacks %d of %d results", w.Name, lacking, lacking+w.Done)
+	if hidesCounts {
+		text = fmt.Sprintf("the wait %q lacks results", w.Name)
+	}
 	b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool {
 		if a.Status == boardpb.Awaited_STATUS_DONE || !b.Scope().Reaches(a.Item) {
 			return true
