@@ -19,6 +19,7 @@ import (
 type gateway struct {
 	node     inprocess.Node
 	clients  *clientPool
+	bodies   *bodyRoom
 	api, mcp http.Handler
 }
 
@@ -28,6 +29,7 @@ func New(node inprocess.Node) inprocess.Gateway {
 		api:     httpapi.New(node.Version()),
 		node:    node,
 		clients: newClientPool(),
+		bodies:  newBodyRoom(),
 		mcp:     mcp.Handler(node.Version()),
 	}
 }
@@ -84,9 +86,13 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = r.WithContext(caller.With(r.Context(), who))
 	if httpapi.IsUpload(r) {
 		defer streamBody(w, r)()
-	} else if !bufferBody(w, r) {
-		return
+		g.serve(w, r, who)
+	} else {
+		g.bodies.serveBuffered(w, r, func() { g.serve(w, r, who) })
 	}
+}
+
+func (g *gateway) serve(w http.ResponseWriter, r *http.Request, who *caller.Caller) {
 	pooled := g.clients.acquire(who.Node, who.Actor)
 	defer g.clients.release(pooled)
 	who.Client = pooled.client

@@ -17,8 +17,7 @@ import (
 	"raftboard/internal/format/jsonscan"
 )
 
-// maxElements bounds an array or object that is decoded into Go values, which can be a hundred
-// times larger than their JSON. No operation takes as many.
+// maxElements bounds an array or object that is decoded into Go values. No operation takes as many.
 const maxElements = 100_000
 
 // verbatim is a body that need not be JSON. Its handler checks it.
@@ -168,6 +167,11 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 func decodeStruct(path string, raw []byte, members, parameters []field, v reflect.Value) error {
 	if raw[0] != '{' {
 		return wrongType(cmp.Or(path, "body"), string(raw), v.Type())
+	}
+	if isWholeBody := path == ""; isWholeBody {
+		if err := checkWeight(raw, members); err != nil {
+			return err
+		}
 	}
 	given := make([]bool, len(members))
 	err := eachElement(path, raw, func(path, name string, raw []byte) error {

@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/problem"
+	"raftboard/internal/gateway/toolset"
 )
 
 const filesRoot = "/shared_memory"
@@ -69,6 +70,9 @@ type memoryCommandInput struct {
 }
 
 func runMemoryCommand(q *request, in *memoryCommandInput) (jsonform.Object, error) {
+	if err := toolset.CheckSize(in.Command); err != nil {
+		return nil, err
+	}
 	var seen *client.Observation
 	err := q.withLoop(in.inLoop, func(l *client.Loop) (err error) {
 		seen, err = l.UseTool(q.ctx, "shared_memory", in.Command)

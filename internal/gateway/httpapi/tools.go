@@ -46,6 +46,9 @@ type runToolInput struct {
 }
 
 func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
+	if err := toolset.CheckSize(in.Input); err != nil {
+		return nil, err
+	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, NewsRev: in.NewsRev, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
 	seen, err := agent.WithNews(q.ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
@@ -42,8 +41,8 @@ type clientMessage struct {
 
 // register looks at a request before the SDK does. It records a call that can be cancelled, or
 // cancels the call that a notification names. Call finish once the request has been answered.
-func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session) (finish func()) {
-	m := peekMessage(r)
+func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session, body []byte) (finish func()) {
+	m := peekMessage(body)
 	who := caller.From(r.Context())
 	id := callID{s.agent.Principal, who.Actor.GetCredential(), who.Agent, s.agent.Board, r.Header.Get(headerSessionID), m.ID}
 	isToolCall := m.Method == "tools/call" && isRequestID(m.ID)
@@ -74,12 +73,10 @@ func isRequestID(v any) bool {
 	return text || number
 }
 
-// peekMessage decodes the body, and leaves it for the SDK, which also reports its faults. Most
+// peekMessage decodes the body before the SDK does, which also reports its faults. Most
 // calls neither wait, search nor cancel, so a scan for a few words spares them this second
 // decoding.
-func peekMessage(r *http.Request) (m clientMessage) {
-	body, _ := io.ReadAll(r.Body) // the gateway has it in memory
-	r.Body = io.NopCloser(bytes.NewReader(body))
+func peekMessage(body []byte) (m clientMessage) {
 	mentions := func(word string) bool { return bytes.Contains(body, []byte(word)) }
 	// Each word is the end of a JSON string: the name of an argument, a tool or a method.
 	mayMatter := slices.ContainsFunc([]string{`wait"`, `bb_search"`, `about"`, `cancelled"`, `initialize"`}, mentions)

@@ -1,9 +1,11 @@
 package mcp
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,6 +17,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonscan"
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
@@ -41,17 +44,38 @@ func Handler(version string) http.Handler {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body := make([]byte, max(r.ContentLength, 0))
+	_, _ = io.ReadFull(r.Body, body) // the gateway has it in memory
+	r.Body = io.NopCloser(bytes.NewReader(body))
 	s, set, err := h.parse(r)
-	if refused, is := errors.AsType[*client.Error](err); is {
+	if refused, is := errors.AsType[*client.Error](cmp.Or(err, toolset.CheckSize(body), checkBatch(body))); is {
 		problem.Write(w, refused.Result)
 		return
 	}
 	s.guided = &h.guided
 	s.guideID = guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
-	defer h.waits.register(w, r, s)()
+	defer h.waits.register(w, r, s, body)()
 	// The SDK gets a context that is never cancelled, because it would send an empty answer when the node shuts down.
 	// Instead, s.endCalls ends the tool call, and the model is told why.
 	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))
+}
+
+// maxBatch bounds a JSON-RPC batch, which older versions of the protocol allow. The SDK runs all its calls at once.
+const maxBatch = 64
+
+func checkBatch(body []byte) error {
+	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) || !jsonscan.Valid(body) { // the SDK reports what is malformed
+		return nil
+	}
+	messages := 0
+	for range jsonscan.Elements(body) {
+		messages++
+	}
+	if messages <= maxBatch {
+		return nil
+	}
+	return &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "body", Got: uint64(messages), Limit: maxBatch,
+		Message: "the batch has too many messages", Hint: "send each in a request of its own"}}
 }
 
 // answerWriter flushes only keepalives, which are comment lines of the event stream. The server sends no progress

@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
+	"raftboard/internal/format/jsonscan"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"
 )
@@ -50,6 +51,18 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 		seen.Text = modeltext.Clip(name, seen.Text)
 	}
 	return seen, err
+}
+
+// CheckSize refuses the input of a tool, or a message around it, that has too many values to decode. A node calls it before
+// anything else reads the input.
+func CheckSize(input []byte) error {
+	values, _ := jsonscan.Measure(input)
+	if values <= jsonscan.MaxToolValues {
+		return nil
+	}
+	return &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "body", Got: uint64(values), Limit: jsonscan.MaxToolValues,
+		Message: fmt.Sprintf("the call has too many JSON values: %d, where at most %d are taken", values, jsonscan.MaxToolValues),
+		Hint:    "split it over several calls"}}
 }
 
 // forHost reports whether a refusal is one that the model cannot act on. Such a refusal is about the cluster,

@@ -90,6 +90,9 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 	inner := []byte(strings.TrimSpace(text))
 	if isText && s.Type != "string" && isJSONOfKind(inner, s.Type) { // a value that the model has put into quotes
 		raw, isText = inner, false
+		if values, _ := jsonscan.Measure(raw); values > jsonscan.MaxToolValues { // nobody has counted within the quotes
+			return nil, fmt.Errorf("%s has too many values: %d, where at most %d are taken", cmp.Or(name, "it"), values, jsonscan.MaxToolValues)
+		}
 	}
 	switch kind := kindOf(raw); {
 	case s.Type == "string" && isText:

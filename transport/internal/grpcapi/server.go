@@ -49,9 +49,10 @@ func NewServer(w *wire.Wire, local *member.Local, auth callers, panics panicRepo
 		grpc.MaxRecvMsgSize(limits.MaxMessageBytes), grpc.MaxSendMsgSize(limits.MaxMessageBytes), grpc.MaxHeaderListSize(limits.MaxHeaderBytes),
 		grpc.StaticStreamWindowSize(limits.ReceiveWindow), grpc.StaticConnWindowSize(limits.ReceiveWindow),
 		grpc.InTapHandle(auth.AtTheDoor), grpc.MaxConcurrentStreams(maxStreams),
-		grpc.Creds(w.GrpcPort(local.Identity)), grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}}),
-		grpc.ChainUnaryInterceptor(s.recoverUnary, w.AdmitUnary),
-		grpc.ChainStreamInterceptor(s.recoverStream, w.AdmitStream, s.drainLibraryStreams),
+		grpc.Creds(w.GrpcPort(local.Identity)),
+		grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: transfer.Codec{CodecV2: newBoundedCodec(encoding.GetCodecV2("proto"))}}),
+		grpc.ChainUnaryInterceptor(s.recoverUnary, w.AdmitUnary, refuseOldUnary),
+		grpc.ChainStreamInterceptor(s.recoverStream, w.AdmitStream, refuseOldStream, s.drainLibraryStreams),
 		// Even Stop waits for a connection that never finishes its handshake, by default for two minutes.
 		grpc.ConnectionTimeout(limits.HandshakeTimeout),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minClientPing, PermitWithoutStream: true}),
