@@ -26,6 +26,8 @@ type TransferOptions struct {
 	// only if a Lease repeats a failed upload, as [Lease.UploadDir] does. One upload or download never makes two calls at the
 	// same time, even for different files.
 	OnProgress func(name string, done, total int64)
+	// Hidden settles the hidden files of a directory that is uploaded. Without it, they are refused.
+	Hidden Hidden
 }
 
 func (o TransferOptions) progress(name string, done, total int64) {

@@ -10,6 +10,16 @@ import (
 	"raftboard/internal/worker/attachfile"
 )
 
+// Hidden says what becomes of the hidden files below a directory, whose name or whose folder's name begins with a dot. With the zero
+// value, an upload that meets one sends nothing, and fails with ErrBadRequest.
+type Hidden = attachfile.Hidden
+
+// The choices for [TransferOptions].Hidden.
+const (
+	HiddenInclude = attachfile.Include
+	HiddenSkip    = attachfile.Skip
+)
+
 // UploadFile is [Board.Upload] for a regular file, under its base name.
 func (b *Board) UploadFile(ctx context.Context, path string, opts TransferOptions) (*boardpb.Attachment, error) {
 	return b.uploadFrom(ctx, attachfile.File{Path: path, Name: filepath.Base(path)}, opts)
@@ -37,10 +47,11 @@ func (b *Board) uploadFrom(ctx context.Context, f attachfile.File, opts Transfer
 }
 
 // UploadDir uploads all files below dir, several at once, and names them by their paths from there. A link to something
-// inside dir is stored as its target. UploadDir sends nothing if it finds any other link or a special file, or if the files
-// exceed the limits for one version of a key. Without files, it makes no call.
+// inside dir is stored as its target. UploadDir sends nothing if it finds any other link, a special file, or a hidden file that
+// opts.Hidden does not settle, or if the files exceed the limits for one version of a key. It always skips what Finder and Explorer
+// leave in folders, such as .DS_Store. Without files, it makes no call.
 func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
-	found, files, err := listFiles(dir)
+	found, files, err := listFiles(dir, opts.Hidden)
 	if err == nil && len(files) > 0 {
 		if err = b.checkFileSizes(ctx, files); err == nil {
 			err = b.uploadListed(ctx, found, files, opts)
@@ -54,8 +65,17 @@ func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 
 // listFiles lists the files below dir twice, in the same order: as they were found on disk, and as attachments with only a name and
 // a size.
-func listFiles(dir string) (found []attachfile.File, files []*boardpb.Attachment, err error) {
-	found, err = attachfile.Walk(dir, "", func(r *boardpb.Result) error { return &Error{Result: r} })
+func listFiles(dir string, hidden Hidden) (found []attachfile.File, files []*boardpb.Attachment, err error) {
+	const choices = "set TransferOptions.Hidden to HiddenInclude or HiddenSkip"
+	if !hidden.IsValid() {
+		return nil, nil, refuseFile(boardpb.Code_CODE_BAD_REQUEST, choices, "%q is no choice for hidden files", hidden)
+	}
+	found, err = attachfile.Walk(dir, "", hidden, func(r *boardpb.Result) error {
+		if r.Field == attachfile.FieldHidden {
+			r.Hint = choices
+		}
+		return &Error{Result: r}
+	})
 	for _, f := range found {
 		if err := attachname.Check(f.Name); err != nil {
 			return nil, nil, refuseName(err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/kept"
 	wirepb "raftboard/transport/pb"
 )
@@ -48,6 +49,7 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 // UploadKept stores the output that [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work. If
 // found is true, skip the work and return the results done and err. UploadKept finds nothing if the item's input, note or
 // prerequisites have changed since, or if the cluster still cannot take such files.
+// If the output has hidden files that opts.Hidden does not settle, err parks the item again.
 // Under [Lease.FinishOnly], the work must not run, so found is always true. If there is no output to use, err postpones the item. If
 // the output's files are still refused, err parks the item again.
 func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
@@ -94,6 +96,8 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
 	// The files are refused for good, but the job may not run again either. The error below parks the item again.
 	case l.FinishOnly() && isPermanent(err):
+	// Only a person can settle hidden files, and the job would just make them again.
+	case resultOf(err).GetField() == attachfile.FieldHidden:
 	// The fault may lie with these files, and the attempt is still running, so the job can make new ones.
 	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))

@@ -28,7 +28,7 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 
 // uploadOutputs is UploadDir. While cannotKeep returns true, this machine has no room to keep the output, so it waits for the store.
 func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOptions, cannotKeep func() bool) ([]*boardpb.Attachment, error) {
-	found, files, err := listFiles(dir)
+	found, files, err := listFiles(dir, opts.Hidden)
 	if err == nil && len(files) > 0 {
 		l.hasOutputs.Store(true)
 		ctx, stop := l.FinishContext(ctx)

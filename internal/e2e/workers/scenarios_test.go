@@ -26,7 +26,7 @@ type scenario struct {
 	name    string
 	at      string // the provider holds this call until trouble has returned, or has released it
 	answer  string // to that call, in place of the usual one
-	options string // TTL and DRAIN_TIMEOUT in seconds, and STRICT, as variables
+	options string // TTL and DRAIN_TIMEOUT in seconds, as variables
 	relayed bool   // one node without TLS behind a relay, in place of a secured cluster
 	trouble func(*stage)
 
@@ -40,7 +40,6 @@ type scenario struct {
 	reason   string // a regular expression
 	drains   bool   // the worker exits, and leaves its second item alone
 
-	shellRetries bool // the command line ends the same way after three runs, as its releases promise without --strict
 	shellResumes bool // its default lease is shorter than the outage, so it makes the same calls in two attempts
 }
 
@@ -60,8 +59,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 		{name: "step too large", at: "4", answer: large, calls: "1 2 3 4", attempts: 1, status: parked, reason: tooLarge},
 		{name: "result too large", at: "result", answer: large, calls: allCalls, attempts: 1, status: parked, reason: tooLarge},
 		{name: "step cannot be encoded", at: "4", answer: unencodable, calls: "1 2 3 4", attempts: 1, status: parked, reason: noJSON},
-		{name: "result cannot be encoded", at: "result", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON, shellRetries: true},
-		{name: "strict result cannot be encoded", at: "result", options: "STRICT=1", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON},
+		{name: "result cannot be encoded", at: "result", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON},
 		{name: "replaced nodes", at: "4", trouble: replaceNodes, calls: allCalls, attempts: 1, status: done},
 		{name: "the only address dies", at: "4", oneAddress: true, trouble: killFirstNode, calls: allCalls, attempts: 1, status: done},
 		{name: "blocking job", at: "4", style: "blocking", quickItems: 20, trouble: answerLate, calls: allCalls, attempts: 1, status: done},
@@ -69,7 +67,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 			name: "steps that are not plain JSON", at: "4", style: "objects", options: "TTL=8", trouble: replaceWorkers,
 			calls: "1 2 3 4 4 5 6 result", attempts: 2, status: done,
 		},
-		{name: "one name for all steps", at: "1", style: "one-name", options: "STRICT=1", calls: "1", attempts: 1, status: parked, reason: "its own name"},
+		{name: "one name for all steps", at: "1", style: "one-name", calls: "1", attempts: 1, status: parked, reason: "its own name"},
 		{name: "deadline for draining", at: "4", options: "DRAIN_TIMEOUT=1", trouble: outlastDraining, calls: "1 2 3 4", attempts: 1, status: ready, drains: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -94,9 +92,6 @@ func (s *stage) judge(w *worker) {
 	l, calls := item.GetLease(), s.callsOf(w.first)
 	endedRight := l.Status() == s.status && regexp.MustCompile(s.reason).MatchString(l.Reason)
 	paidRight := l.Generation == s.attempts && calls == s.calls
-	if s.shellRetries && w.name == "shell" {
-		paidRight = l.Generation == 3 && calls == s.calls+" result result"
-	}
 	if s.shellResumes && w.name == "shell" {
 		paidRight = l.Generation == 2 && calls == s.calls
 	}

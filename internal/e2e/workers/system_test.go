@@ -47,7 +47,7 @@ func (s system) start(program string) string {
 // commands tells how each worker starts, with its pattern as $0. It has no options but those of the scenario's variables.
 func (s system) commands() map[string]string {
 	return map[string]string{
-		"shell": s.start("raftboard") + ` work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ${STRICT:+--strict} ` +
+		"shell": s.start("raftboard") + ` work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ` +
 			`${SLOTS:+-j $SLOTS} ${MAX_ATTEMPTS:+--max-attempts=$MAX_ATTEMPTS} ${RETRY_FOR:+--retry-for=${RETRY_FOR}s} -- ` + s.job,
 		"go":           s.start("worker") + ` "$0"`,
 		"python":       "env PYTHONPATH=from-wheel " + s.start("python") + ` blocking.py "$0"`,

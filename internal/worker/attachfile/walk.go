@@ -7,7 +7,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	boardpb "raftboard/fsm/pb"
@@ -41,30 +40,21 @@ func (f File) Open() (*os.File, error) {
 	return root.OpenFile(f.below, readNow, 0)
 }
 
-// HiddenPart returns the path of the first hidden folder or file on the way to this file, or "". Only the part below the directory
-// that was given to Walk counts, because the user has chosen that directory.
-func (f File) HiddenPart() string {
-	hidden := f.dir
-	for _, name := range strings.Split(filepath.ToSlash(f.below), "/") {
-		hidden = filepath.Join(hidden, name)
-		if strings.HasPrefix(name, ".") || name == "Thumbs.db" {
-			return hidden
-		}
-	}
-	return ""
-}
-
 // Walk lists what to attach for the path local. A file gets the name top, and the files of a directory get names below top,
 // which may be "". A link in the directory stands for its target if that is inside too. Any other link is refused,
-// because it could send a file that nobody meant to share. asError turns a refusal into the caller's kind of error.
-func Walk(local, top string, asError func(*boardpb.Result) error) ([]File, error) {
-	w, first := &walker{top: top, asError: asError}, File{Path: local, Name: top}
+// because it could send a file that nobody meant to share. A link to a hidden file is hidden too. asError turns a refusal
+// into the caller's kind of error.
+func Walk(local, top string, hidden Hidden, asError func(*boardpb.Result) error) ([]File, error) {
+	w, first := &walker{top: top, hidden: hidden, asError: asError}, File{Path: local, Name: top}
 	info, err := os.Stat(local)
 	if err == nil && info.IsDir() {
 		first.dir, first.below = local, "."
 	}
 	if err == nil {
 		err = w.visit(first, info, nil)
+	}
+	if err == nil && len(w.unsettled) > 0 {
+		err = asError(refuseHidden(w.unsettled))
 	}
 	if err != nil {
 		return nil, err
@@ -73,10 +63,12 @@ func Walk(local, top string, asError func(*boardpb.Result) error) ([]File, error
 }
 
 type walker struct {
-	top     string
-	asError func(*boardpb.Result) error
-	files   []File
-	links   int // how many links were followed; they have the same limit as the files
+	top       string
+	asError   func(*boardpb.Result) error
+	hidden    Hidden
+	unsettled []string // the hidden files and folders, if hidden does not say what becomes of them
+	files     []File
+	links     int // how many links were followed; they have the same limit as the files
 }
 
 // visit adds a file, or the files of a directory. above lists the directories that lead to it, so that a link to one of them is
@@ -86,11 +78,17 @@ func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
 	if w.top == "" && f.Name != "" { // the path of a job's directory tells its user nothing
 		shown = f.Name
 	}
+	if w.holdsBack(f, shown) {
+		return nil
+	}
 	if info.Mode()&fs.ModeSymlink != 0 {
 		var inside bool
 		if f.below, inside = Resolve(f.dir, f.Path); !inside || slices.Contains(above, f.below) {
 			return w.asError(refusal(boardpb.Code_CODE_BAD_REQUEST, "remove it, or replace it with a copy",
 				"%q is a link that leads out of the directory, to nothing, or in a circle", shown))
+		}
+		if w.holdsBack(f, shown) { // f.below is now the link's target
+			return nil
 		}
 		w.links++
 		if info, err = os.Stat(f.Path); err != nil {
@@ -116,13 +114,27 @@ func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
 	return readable.Close()
 }
 
+// holdsBack tells whether a file or folder is hidden and must not be sent. It notes those for which the walk has to be refused.
+func (w *walker) holdsBack(f File, shown string) bool {
+	if w.hidden == Include || !IsHidden(f.below) {
+		return false
+	}
+	if w.hidden != Skip && hasFiles(f.Path) {
+		w.unsettled = append(w.unsettled, shown)
+	}
+	return true
+}
+
 func (w *walker) visitChildren(f File, above []string) error {
 	entries, err := os.ReadDir(f.Path)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		name := entries[i].Name()
 		child := File{Path: filepath.Join(f.Path, name), Name: path.Join(f.Name, name), dir: f.dir, below: filepath.Join(f.below, name)}
+		if isLitter(name) || child.Name == Completion {
+			continue
+		}
 		var info fs.FileInfo
-		if info, err = entries[i].Info(); err == nil && child.Name != Completion {
+		if info, err = entries[i].Info(); err == nil {
 			err = w.visit(child, info, above)
 		}
 	}

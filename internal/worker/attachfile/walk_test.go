@@ -13,7 +13,7 @@ import (
 func TestALinkThatAppearsAfterTheWalkCannotLeadOut(t *testing.T) {
 	dir, outside := t.TempDir(), t.TempDir()+"/other"
 	made := errors.Join(os.WriteFile(outside, nil, 0o600), os.WriteFile(dir+"/file", nil, 0o600), os.Symlink("file", dir+"/link"))
-	files, err := Walk(dir, "", func(r *boardpb.Result) error { return errors.New(r.Message) })
+	files, err := Walk(dir, "", "", func(r *boardpb.Result) error { return errors.New(r.Message) })
 	if err := errors.Join(made, err, os.Remove(dir+"/file"), os.Symlink(outside, dir+"/file")); err != nil || len(files) != 2 {
 		t.Fatal(files, err)
 	}

@@ -111,11 +111,12 @@ func makeLinksRelative(dir string) {
 	})
 }
 
-// list returns a hash of the names and sizes of the files below dir, and their total size.
+// list returns a hash of the names and sizes of the files below dir, and their total size. It leaves out what Finder or Explorer
+// adds when somebody looks at the folder.
 func list(dir string) (hash string, bytes int64) {
 	var files []string
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		if err == nil && !info.IsDir() { // an upload reports what cannot be read
+		if err == nil && !info.IsDir() && !attachfile.Include.LeavesOut(path[len(dir):]) { // an upload reports what cannot be read
 			files = append(files, fmt.Sprint(info.Size(), path[len(dir):]))
 			bytes += info.Size()
 		}

@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/toolset"
 )
@@ -43,7 +44,7 @@ func (o *outputs) upload(ctx context.Context, b *client.Board, op *boardpb.Compl
 		o.pending = make(chan uploaded, 1)
 		o.stop = stop
 		go func(ended chan<- uploaded) {
-			files, err := b.UploadDir(sending, dir, client.TransferOptions{})
+			files, err := b.UploadDir(sending, dir, client.TransferOptions{Hidden: transfer.HiddenOutput()})
 			ended <- uploaded{files, err}
 		}(o.pending)
 	}

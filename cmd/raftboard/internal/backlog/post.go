@@ -49,7 +49,8 @@ func (a *app) postCommand() *cobra.Command {
 	var value cli.ValueFlags
 	var order cli.ItemFlags
 	var from fromFlags
-	var keys, attach []string
+	var keys []string
+	var attach transfer.Attach
 	var identical, wantsResult bool
 	var to, asked *string // the values of --to and --ask; nil if the flag was not given
 	// single has the flags for posting one value, and backlog has those that go with --from.
@@ -135,6 +136,7 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				if identical {
 					return exitcode.Usagef("leave out --accept-identical", "--from already skips the rows that exist with the same value")
 				}
+				from.hidden = attach.Hidden
 				return a.postFrom(ctx, from, order, files)
 			}
 			if name := givenFlag(backlog, "wait"); name != "" {
@@ -147,11 +149,11 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if to == nil {
 				item.Key, args = args[0], args[1:]
 			}
-			hasValue := len(args) > 0 || value.File != "" || len(attach) > 0
+			hasValue := len(args) > 0 || value.File != "" || len(attach.Paths) > 0
 			if to != nil && !hasValue {
 				return exitcode.Usagef("add a VALUE; to read standard input, add - for one item, or --from - for an item from each line", "a value is missing")
 			}
-			if item.Value, err = value.ReadBeside(attach, a.console.In, args); err != nil {
+			if item.Value, err = value.ReadBeside(attach.Paths, a.console.In, args); err != nil {
 				return err
 			}
 			applyFlags(order, item)

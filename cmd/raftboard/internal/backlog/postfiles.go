@@ -16,13 +16,13 @@ import (
 
 // findFiles finds and checks the files to attach to every row. Each row also gets the files in common, which
 // --attach names.
-func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
+func (c *backlogCheck) findFiles(list *postList, common []transfer.File, hidden transfer.Hidden) error {
 	limits := transfer.NewUploader(c.a.console, c.board, c.settings) // it only checks sizes here
 	files := make([][]transfer.File, list.Len())
 	for i := range files {
 		item, err := list.Item(i)
 		if err == nil {
-			files[i], err = transfer.Find(transfer.Names(item.Attachments), common...)
+			files[i], err = transfer.Find(transfer.Attach{Paths: transfer.Names(item.Attachments), Hidden: hidden}, common...)
 		}
 		if e, is := errors.AsType[*exitcode.Error](err); is {
 			err = cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, e.Msg, e.Hint+`; a cell holds one path, one on each line, or a list such as ["a.pdf","b.pdf"]`)

@@ -46,6 +46,7 @@ type fromFlags struct {
 	path, template string
 	queue          string // of --to
 	isFolder       bool   // path is a folder, which only append --from accepts
+	hidden         transfer.Hidden
 	read           backlogfile.Options
 	post           client.PostAllOptions
 }
@@ -152,7 +153,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	}
 	list.settleFlags()
 	if len(common)+len(f.read.AttachFrom) > 0 {
-		err = check.findFiles(list, common)
+		err = check.findFiles(list, common, f.hidden)
 	}
 	var posted client.Posted
 	if err == nil && f.queue != "" {

@@ -14,10 +14,10 @@ import (
 )
 
 // attach uploads the files of a set or an append.
-func (a *app) attach(ctx context.Context, cmd *boardpb.Command, paths []string) (err error) {
+func (a *app) attach(ctx context.Context, cmd *boardpb.Command, attach transfer.Attach) (err error) {
 	set, add := cmd.GetSet(), cmd.GetAppend()
 	write := transfer.Write{Key: cmp.Or(set.GetKey(), add.GetKey())}
-	if write.Files, err = transfer.Find(paths); err != nil || len(write.Files) == 0 {
+	if write.Files, err = transfer.Find(attach); err != nil || len(write.Files) == 0 {
 		return err
 	}
 	if generation := cmp.Or(set.GetGeneration(), add.GetGeneration()); generation != 0 {

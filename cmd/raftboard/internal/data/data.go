@@ -60,7 +60,8 @@ func (a *app) setCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var version versionFlag
 	var source, summary string
-	var cites, attach []string
+	var cites []string
+	var attach transfer.Attach
 	c := cli.Leaf(cli.Verb{Use: "set KEY VALUE|-|@FILE", Short: "Store a JSON value under a key",
 		Long: `Without --if-version, the key must not exist yet. With it, set writes only if the key still has that
 version. Otherwise it says who changed the key, and exits with 4. "raftboard schema" lists the keys
@@ -70,7 +71,7 @@ attached to it.`,
 raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
+			raw, err := value.ReadBeside(attach.Paths, a.console.In, args[1:])
 			if err != nil {
 				return err
 			}
@@ -80,7 +81,7 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 			}
 			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.Of(args[0]), Source: source,
-				ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}}}, attach...)
+				ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}}}, attach)
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
@@ -98,7 +99,8 @@ func (a *app) appendCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var source, summary string
 	var unique bool
-	var cites, attach []string
+	var cites []string
+	var attach transfer.Attach
 	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE | append KEY --from FILE|FOLDER|-", Short: "Add a value to the list under a key, without conflicts",
 		Long: `With --attach, VALUE may be left out.
 
@@ -115,7 +117,7 @@ date | raftboard append findings/log - --text
 printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' --from -`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
-			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
+			raw, err := value.ReadBeside(attach.Paths, a.console.In, args[1:])
 			if err != nil {
 				return err
 			}
@@ -127,7 +129,7 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
 				Value:      raw,
 				Generation: lease.Of(args[0]), Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary,
-				Unique: unique}}}, attach...)
+				Unique: unique}}}, attach)
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
@@ -158,8 +160,8 @@ func (a *app) requireUnique(ctx context.Context, key string) error {
 }
 
 // write sends a change of one key, and prints its answer.
-func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attach ...string) error {
-	r, err := a.send(ctx, cmd, attach...)
+func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attach transfer.Attach) error {
+	r, err := a.send(ctx, cmd, attach)
 	if err != nil {
 		return err
 	}
@@ -170,7 +172,7 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attac
 }
 
 // send sends a change of one key under the leases of --loop.
-func (a *app) send(ctx context.Context, cmd *boardpb.Command, attach ...string) (*boardpb.Result, error) {
+func (a *app) send(ctx context.Context, cmd *boardpb.Command, attach transfer.Attach) (*boardpb.Result, error) {
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return nil, err
 	}

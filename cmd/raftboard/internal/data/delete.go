@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -68,7 +69,7 @@ func (a *app) deleteKey(ctx context.Context, op *boardpb.Delete, yes bool) error
 		}
 		op.IfVersion = got.GetEntry().GetVersion()
 	}
-	err := a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
+	err := a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}}, transfer.Attach{})
 	if refusalIn(err).GetField() == "if_version" {
 		return cli.Hinted(err, "add --if-version, or --yes for whichever version is current")
 	}

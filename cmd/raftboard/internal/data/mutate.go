@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/program"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -165,7 +166,7 @@ func (m *mutation) try(ctx context.Context, b *client.Board, ifMissing []byte, g
 	if set.Value, err = m.change(ctx, value); err != nil {
 		return nil, err
 	}
-	r, err := m.send(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
+	r, err := m.send(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: set}}, transfer.Attach{})
 	if err == nil {
 		r.Value = set.Value
 	}

@@ -231,7 +231,7 @@ var Flags = []Flag{
 	{"work", "retries max-retries retry", "--max-attempts", retries, "--max-attempts counts the first attempt too"},
 	{"work", "attempts tries max-deliver", "--max-attempts", value, ""},
 	{"work", "backoff retry-delay", "--retry-after", value, "--retry-after is a fixed pause; without it, the pauses double from 1s"},
-	{"work", "ride-out", "", noWay, "--retry-for replaces --ride-out, as in --retry-for 30m; in place of --ride-out 0, give neither"},
+	{"work", "ride-out", "", noWay, "--retry-for replaces it, as in --retry-for 30m; for a time of 0, give neither"},
 	{"work", "job-timeout soft-time-limit", "--time-limit", value, ""},
 	{"work", "burst drain exit-when-empty", "--until-empty", nothing, ""},
 	{"work", "once", "--until-empty", nothing, "this works off the whole queue; run --next takes a single item"},

@@ -11,7 +11,7 @@ import (
 )
 
 // This file finds commands that may run, but probably do not get the item's input, such as one with {} but without -I.
-// They get a warning, whereas those in refusals.go are refused.
+// Those in refusals.go would do harm with it.
 
 // Each pattern is a constant: the first four match what people write in a command where they want the item's input, one of its fields or
 // its key. usesBraces matches the programs that have their own use for braces.
@@ -23,7 +23,7 @@ var (
 	usesBraces  = lazyregexp.New(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
 
-// Doubt returns why a command that is allowed to run probably does not get its input, or nil.
+// Doubt returns why a command that could run probably does not get its input, or nil.
 func (c Command) Doubt() *Mistake {
 	if c.Placeholder == "" {
 		return c.doubtWithoutFlag()

@@ -103,7 +103,7 @@ func TestAValueBecomesOneArgumentOrAnError(t *testing.T) {
 	}
 }
 
-func TestOnlyACommandThatSeemsToExpectAnArgumentGetsAWarning(t *testing.T) {
+func TestOnlyACommandThatSeemsToExpectAnArgumentIsRefused(t *testing.T) {
 	for want, lines := range map[bool][]string{
 		true: {"convert {}", "convert {}.png", "echo {line}", "echo $1", "echo $RAFTBOARD_KEY", "echo {key}", "sh -c echo~{}", `sh -c echo~"$1"`,
 			"bash -lc echo~$@ sh", `python -c open("{}")`, "sh -c cat~{}|jq~."},
@@ -119,7 +119,7 @@ func TestOnlyACommandThatSeemsToExpectAnArgumentGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestAProgramThatReadsOnlyItsArgumentsGetsAWarning(t *testing.T) {
+func TestAProgramThatReadsOnlyItsArgumentsIsRefused(t *testing.T) {
 	for want, lines := range map[bool][]string{
 		true:  {"echo got", "/bin/rm --", "timeout 5 curl -sO"},
 		false: {"cat", "./echo.sh", "curl -d @- host", "curl -K-", "convert png:- a.jpg", "cp /dev/stdin a", "xargs echo", "sh -c echo"},

@@ -28,7 +28,6 @@ type Answer struct {
 	RetryAfter  time.Duration // above 0, the item is postponed
 	PauseWorker time.Duration // above 0, the item goes back and the worker rests
 	Counts      json.RawMessage
-	Ignored     string // a warning about a field of its line that is not stored; only one answer of a batch has it
 }
 
 const (
@@ -50,7 +49,6 @@ type answers struct {
 	overlong bool   // the current line was cut off
 	number   int    // how many lines have ended
 	stray    string // what is wrong with the first line that names no item of the batch
-	warned   bool   // an answer already carries the warning of an unknown field
 }
 
 type answered struct {
@@ -123,6 +121,13 @@ func (a *answers) endLine() {
 	default:
 		answer, flaw = answerOf(fields, a.mask)
 	}
+	if name := unknownField(fields); answer != nil && name != "" {
+		_, _ = a.others.Write(printed) // so that the log has what is not stored
+		// Another attempt would print the same, and be paid for again.
+		if answer.Err == nil {
+			answer = &Answer{Park: true, Err: fmt.Errorf(`its answer has the field %.40q, which would be lost; put it inside "result", or leave it out`, name)}
+		}
+	}
 	switch {
 	case answer == nil:
 		_, _ = a.others.Write(printed) // it cannot fail
@@ -130,10 +135,8 @@ func (a *answers) endLine() {
 	case item.Answer == nil:
 		item.Answer = answer
 		item.line = a.number
-		a.warnOfUnknown(answer, fields)
 	case item.line > 0 && !answer.equals(item.Answer):
-		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number),
-			Ignored: item.Ignored}
+		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number)}
 		item.line = 0
 	}
 }
@@ -154,20 +157,18 @@ func (a *answers) reject(item *answered, flaw string, line []byte) {
 	_, _ = fmt.Fprintf(a.warnings, "warning: %s: %s\n", flaw, line) // it cannot fail
 }
 
-// warnOfUnknown points out, once for a batch, that an answer has a field that is not stored. The fields of the input lines get no
-// warning, because a filter such as jq may pass them on.
-func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessage) {
+// unknownField returns a field of an answer that the worker has no use for, or "". The fields of the input lines are known, because a
+// filter such as jq may pass them on.
+func unknownField(fields map[string]json.RawMessage) (first string) {
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
 			"input_warnings", "input_gaps", "in_dir", "out_dir", "pause_worker", "counts":
 		default:
-			if !a.warned {
-				a.warned = true
-				answer.Ignored = fmt.Sprintf(`warning: the field %.40q in line %d of the output is ignored; put it inside "result" to store it`, name, a.number)
-			}
+			first = min(cmp.Or(first, name), name)
 		}
 	}
+	return first
 }
 
 const notUTF8 = "is not UTF-8"

@@ -33,7 +33,7 @@ func readAnswers(t *testing.T, stdout string, ended error) (a, b, logged string)
 			return string(answer.Result)
 		}
 	}
-	return word("a"), word("b"), logged + all["a"].Ignored
+	return word("a"), word("b"), logged
 }
 
 func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
@@ -46,7 +46,8 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","result":false,"error":"","park":false,"retry_after":0}`, "false", ""},
 		{`{"key":"a","value":3,"attempt":1,"lease":"x","result":1,"error":null}`, "1", ""},
 		{`{"key":"a","input_warnings":["stale"],"input_gaps":{"gone":1},"result":1}`, "1", ""},
-		{`{"key":"a","result":1,"usage":7}`, "1", `the field "usage" in line 1`},
+		{`{"key":"a","result":1,"usage":7}`, `park: its answer has the field "usage"`, ""},
+		{`{"key":"a","error":"no","status":500}`, "fail: no", ""},
 		{`{"key":"a","result":1,"error":"no\n\u001b[31mway\u0007"}`, `fail: no way\u0007`, ""},
 		{`{"key":"a","result":null,"error":""}`, "fail: the command gave no reason", ""},
 		{`{"key":"a","error":{"code":400}}`, `fail: {"code":400}`, ""},

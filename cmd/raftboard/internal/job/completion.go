@@ -34,6 +34,7 @@ func LeaveCompletion(out string, op *boardpb.Complete, copies ...string) error {
 // shortened a file. A file may grow, because the job may write the error of its failed upload to a log there.
 func LeftCompletion(out string) (_ client.Done, found, intact bool) {
 	c, found := readCompletion(out)
+	maps.DeleteFunc(c.Sizes, func(name string, _ int64) bool { return attachfile.Include.LeavesOut(name) })
 	intact = found && maps.EqualFunc(c.Sizes, sizesIn(out), func(then, now int64) bool { return now >= then })
 	return client.Done{Result: c.Result, ResultsKey: c.ResultsKey, Cites: c.Cites}, found, intact
 }
@@ -64,7 +65,7 @@ func readCompletion(out string) (c completion, found bool) {
 
 func sizesIn(out string) map[string]int64 {
 	sizes := map[string]int64{}
-	for _, f := range ListFiles(out) {
+	for _, f := range ListOutputs(out, attachfile.Include) {
 		sizes[string([]rune(f.Name))] = f.Size // JSON replaces bytes that are not UTF-8 in the same way
 	}
 	return sizes

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/attachfile"
@@ -43,4 +44,9 @@ func ListFiles(dir string) (files []File) {
 		return nil
 	})
 	return files
+}
+
+// ListOutputs is ListFiles without the files that are not meant to be attached.
+func ListOutputs(dir string, hidden attachfile.Hidden) []File {
+	return slices.DeleteFunc(ListFiles(dir), func(f File) bool { return hidden.LeavesOut(f.Name) })
 }

@@ -14,10 +14,15 @@ import (
 
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/attachfile"
 )
 
 // ErrNotStarted marks a command that did not run at all, which is not the item's fault.
 var ErrNotStarted = errors.New("the command did not start")
+
+// ErrCutShort refuses an output to which a process of the command could still have added when it was stopped.
+var ErrCutShort = errors.New("the output may be incomplete, because the command ended while a background process still had it open; " +
+	"wait for that process, or redirect its output")
 
 // flushTime is how long background processes may keep a command's output open after it has ended. A
 // filter such as `exec > >(tee log)` needs a moment; a daemon would keep it open for ever.
@@ -40,7 +45,8 @@ type Runner struct {
 	Prompt        bool   // the input is text that is passed on as it is, and not an item's value
 	Instruction   string // the user's words for that prompt
 
-	KeepFailed bool // the worker stores the outputs of a command that fails
+	KeepFailed bool              // the worker stores the outputs of a command that fails
+	Hidden     attachfile.Hidden // what the worker does with hidden outputs
 
 	// ChangedLineEnds, if set, is called when the CRLF line ends within a result were changed to LF.
 	ChangedLineEnds func()
@@ -120,7 +126,12 @@ func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env 
 	err := r.execute(ctx, lines, env, stdout, stderr)
 	stdout.endLine()
 	stderr.lines.flush()
-	addLastWords(err, stdout.others.end, stderr.end, log.Mask)
+	// The output may be about any of the items, and whoever may read the reason of one need not be allowed to read the others.
+	if len(keys) == 1 {
+		addLastWords(err, stdout.others.end, stderr.end, log.Mask)
+	} else if exit, exited := errors.AsType[*ExitError](err); exited {
+		exit.Output = "raftboard logs shows the output of its batch"
+	}
 	return stdout.collect(err)
 }
 
@@ -178,11 +189,19 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	if stopped, is := errors.AsType[*StoppedError](err); is {
 		stopped.keptOpen = outOpen || errOpen
 	}
+	// A daemon that has left the process group goes on running, and is not taken for a part of the job.
+	if _, isResult := stdout.(*output); isResult && err == nil && outOpen && !isDaemon(group) {
+		return ErrCutShort
+	}
 	if err == nil && (outOpen || errOpen) {
 		_, err = io.WriteString(stderr, "\nwarning: the command ended without waiting for its background processes; their later output is ignored\n")
 	}
 	return err
 }
+
+// isDaemon tells whether the process that keeps an output open has left the command's group. On Windows none can, and pipe.finish
+// has ended the group by now.
+func isDaemon(group *platform.Group) bool { return runtime.GOOS != "windows" && group.Empty() }
 
 func notStarted(err error) error {
 	if runtime.GOOS != "windows" && platform.IsErrno(err, syscall.ENOEXEC, syscall.ENOENT) {

@@ -17,10 +17,11 @@ import (
 
 // editFlags say what edit changes.
 type editFlags struct {
-	item           cli.ItemFlags
-	value, reason  string
-	text           bool
-	attach, detach []string
+	item          cli.ItemFlags
+	value, reason string
+	text          bool
+	attach        transfer.Attach
+	detach        []string
 }
 
 func (a *app) editCommand() *cobra.Command {
@@ -43,7 +44,7 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 				if err := a.refuseOtherAssignee(ctx, b, selection{items}, changes.Assignee); err != nil {
 					return client.Steered{}, err
 				}
-				if len(f.attach)+len(f.detach) > 0 {
+				if len(f.attach.Paths)+len(f.detach) > 0 {
 					return a.editWithFiles(ctx, b, items, changes, f)
 				}
 				return b.Edit(ctx, items, changes)

@@ -1,31 +1,37 @@
 package transfer
 
 import (
-	"slices"
-	"strings"
+	"errors"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/worker/attachfile"
 )
 
-// hiddenNamed is how many hidden files and folders a warning names.
-const hiddenNamed = 3
+// Hidden says what becomes of the hidden files below a directory.
+type Hidden = attachfile.Hidden
 
-// warnOfHidden warns, once, of hidden files in an attached directory, such as .env or .git, which the user may have overlooked.
-// Everybody who may read the key can download them.
-func (u *Uploader) warnOfHidden(files []File) {
-	if u.hasNamedHidden {
-		return
+// HiddenVariable passes a worker's --hidden to its jobs, which upload $RAFTBOARD_OUT themselves if they complete their items.
+const HiddenVariable = "RAFTBOARD_HIDDEN"
+
+// HiddenOutput is the choice of this job's worker. It holds for $RAFTBOARD_OUT only.
+func HiddenOutput() Hidden { return Hidden(cli.Getenv(HiddenVariable)) }
+
+// HiddenFlag declares --hidden. where says in which directories it applies.
+func HiddenFlag(flags *pflag.FlagSet, hidden *Hidden, where string) {
+	flags.Var(hiddenValue{hidden}, "hidden", "`include|skip` the files "+where+" whose names begin with a dot (default: refuse them)")
+}
+
+type hiddenValue struct{ to *Hidden }
+
+func (v hiddenValue) Type() string   { return "string" }
+func (v hiddenValue) String() string { return string(*v.to) }
+
+func (v hiddenValue) Set(text string) error {
+	if text == "" || !Hidden(text).IsValid() {
+		return errors.New("it takes include or skip")
 	}
-	var hidden []string
-	for _, f := range files {
-		if name := f.HiddenPart(); name != "" && !slices.Contains(hidden, name) {
-			hidden = append(hidden, name)
-		}
-	}
-	if len(hidden) == 0 {
-		return
-	}
-	if len(hidden) > hiddenNamed {
-		hidden = append(hidden[:hiddenNamed], "and more")
-	}
-	u.hasNamedHidden = true
-	u.console.Warn("warning: hidden files are attached too: %s; to leave them out, attach a directory without them", strings.Join(hidden, ", "))
+	*v.to = Hidden(text)
+	return nil
 }

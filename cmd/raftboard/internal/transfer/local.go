@@ -26,25 +26,32 @@ import (
 // File is a file of this machine, with the name that it gets on the board.
 type File = attachfile.File
 
-// AttachFlag declares --attach.
-func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
-	flags.StringArrayVar(paths, "attach", nil, "attach this `file`, or the files of a directory below its name; repeatable")
+// Attach has the paths that a command is to attach.
+type Attach struct {
+	Paths  []string
+	Hidden Hidden
+}
+
+// AttachFlag declares --attach and --hidden.
+func AttachFlag(flags *pflag.FlagSet, attach *Attach) {
+	flags.StringArrayVar(&attach.Paths, "attach", nil, "attach this `file`, or the files of a directory below its name; repeatable")
+	HiddenFlag(flags, &attach.Hidden, "in an attached directory")
 }
 
 // Find returns the files of the paths, in addition to those found before, and checks that one version of a key can hold them all. A file
 // is named after the last part of its path. Where names would collide, as with images/1.png and masks/1.png, they keep the directories
 // that differ.
-func Find(paths []string, before ...File) ([]File, error) {
+func Find(attach Attach, before ...File) ([]File, error) {
 	files := slices.Clone(before)
 	pathOf := map[string]string{} // maps the name of each of the files to its path
 	for _, f := range before {
 		pathOf[f.Name] = f.Path
 	}
-	walked, walkErr := walkApart(paths)
+	walked, walkErr := walkApart(attach)
 	for i, found := range walked {
-		local := paths[i]
+		local := attach.Paths[i]
 		if len(found) == 0 {
-			return nil, refuse("leave it out, or put a file into it", "the directory %q has no files", local)
+			return nil, refuse("leave it out, or put a file into it", "the directory %q has no files to attach", local)
 		}
 		for _, f := range found {
 			if other, taken := pathOf[f.Name]; taken && cli.FromRoot(other) == cli.FromRoot(f.Path) {
@@ -76,19 +83,19 @@ func Find(paths []string, before ...File) ([]File, error) {
 // It works in three passes. The first lists the files, and notes the paths that give the same name, such as a/images/1.png and
 // a/masks/1.png. The second finds the directory above all such paths, here a. The third names their files from that directory
 // on, here images/1.png and masks/1.png.
-func walkApart(paths []string) ([][]File, error) {
+func walkApart(attach Attach) ([][]File, error) {
 	var walked [][]File
 	var fullPaths []string          // fullPaths[i] is the absolute path that gave walked[i]
 	firstDir := map[string]string{} // maps a file's name to the parent directory of the first path that gave this name
 	common := commonDirs{}
-	for _, local := range paths {
+	for _, local := range attach.Paths {
 		if len(firstDir) > attachname.MaxFiles {
 			break
 		}
 		local = asOnDisk(local)
 		full := filepath.Clean(cli.FromRoot(local))
 		dir, base := filepath.Dir(full), filepath.Base(full)
-		found, err := Walk(local, base)
+		found, err := Walk(local, base, attach.Hidden)
 		if err != nil {
 			return walked, err
 		}
@@ -157,12 +164,17 @@ func asOnDisk(local string) string {
 }
 
 // Walk is [attachfile.Walk] with the errors of a command.
-func Walk(local, name string) ([]File, error) {
-	asError := func(r *boardpb.Result) error { return cli.Refusal(r.Code, r.Message, r.Hint) }
+func Walk(local, name string, hidden Hidden) ([]File, error) {
+	asError := func(r *boardpb.Result) error {
+		if r.Field == attachfile.FieldHidden {
+			r.Hint = "add --hidden skip to leave them out, or --hidden include to attach them"
+		}
+		return cli.Refusal(r.Code, r.Message, r.Hint)
+	}
 	if local == "-" {
 		return nil, asError(attachfile.RefuseSpecial(local))
 	}
-	files, err := attachfile.Walk(local, name, asError)
+	files, err := attachfile.Walk(local, name, hidden, asError)
 	if e, is := errors.AsType[*fs.PathError](err); is {
 		advice := "a relative path starts at the current directory"
 		if strings.ContainsAny(local, "*?") { // the shells of Windows pass them on

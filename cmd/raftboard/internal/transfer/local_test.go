@@ -20,10 +20,10 @@ func TestFindSkipsRepeatsAndStopsAtTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if files, err := Find([]string{"./0", "a", "./a"}, before...); err != nil || len(files) != attachname.MaxFiles {
+	if files, err := Find(Attach{Paths: []string{"./0", "a", "./a"}}, before...); err != nil || len(files) != attachname.MaxFiles {
 		t.Errorf("%d files: %v", len(files), err)
 	}
-	if _, err := Find([]string{"a", "b", "never looked for"}, before...); err == nil || !strings.Contains(err.Error(), "more than 1000 files") {
+	if _, err := Find(Attach{Paths: []string{"a", "b", "never looked for"}}, before...); err == nil || !strings.Contains(err.Error(), "more than 1000 files") {
 		t.Error(err)
 	}
 }

@@ -27,14 +27,13 @@ type Uploader struct {
 	// Patience is how long a file may wait for the store, or for room on the board.
 	Patience time.Duration
 
-	board          *client.Board
-	settings       *boardpb.BoardSettings
-	queue          []*Upload
-	known          map[uploadID]*Upload
-	warned         sync.Once
-	hasNamedHidden bool
-	refused        atomic.Bool // some file has had to wait
-	tight          bool        // room is short, so the files go one by one: even a duplicate takes room while it is sent
+	board    *client.Board
+	settings *boardpb.BoardSettings
+	queue    []*Upload
+	known    map[uploadID]*Upload
+	warned   sync.Once
+	refused  atomic.Bool // some file has had to wait
+	tight    bool        // room is short, so the files go one by one: even a duplicate takes room while it is sent
 }
 
 type uploadID struct {
@@ -124,7 +123,6 @@ func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
 
 // Add queues files, before Start. With onlyHash they are only hashed and not sent, so a write cannot attach them.
 func (u *Uploader) Add(files []File, onlyHash bool) (uploads []*Upload) {
-	u.warnOfHidden(files)
 	for _, f := range files {
 		id := uploadID{f, onlyHash}
 		if u.known[id] == nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -73,16 +74,18 @@ func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) 
 		return results
 	}
 	began := time.Now()
+	var hadOutput sync.Map // by lease
 	moveEach(w.aborted, tried, func(ctx context.Context, item *client.ItemResult) error {
 		var found bool
 		if item.Done, found, item.Err = w.filesOf(dirs, item.Lease).storeKept(ctx); found {
+			hadOutput.Store(item.Lease, true)
 			return w.completeNow(item)
 		}
 		return nil
 	})
 	var fresh, ended []client.ItemResult
 	for _, item := range results {
-		if item.Err != nil || len(item.Done.Attachments) > 0 {
+		if _, found := hadOutput.Load(item.Lease); found || item.Err != nil {
 			ended = append(ended, item)
 			continue
 		}
@@ -157,7 +160,7 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 		return
 	}
 	if hasOutputs {
-		dirErr = checkStrays(dirs.Out(), results)
+		dirErr = checkStrays(job.ListOutputs(dirs.Out(), w.runner.Hidden), results)
 	}
 	// The items fail with this error below. It is also printed, because an item that the command has completed itself can no longer
 	// fail.
@@ -189,12 +192,12 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 
 // checkStrays refuses files outside the directories of the items. Nobody can tell whose files they are, so any item's result may be
 // incomplete.
-func checkStrays(out string, results []client.ItemResult) error {
+func checkStrays(outputs []job.File, results []client.ItemResult) error {
 	owned := map[string]bool{}
 	for _, item := range results {
 		owned[subdirOf(item.Lease)] = true
 	}
-	strays := slices.DeleteFunc(job.ListFiles(out), func(file job.File) bool {
+	strays := slices.DeleteFunc(outputs, func(file job.File) bool {
 		subdir, _, _ := strings.Cut(file.Name, "/")
 		return owned[subdir]
 	})

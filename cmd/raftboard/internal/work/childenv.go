@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/worker/posts"
@@ -63,6 +64,8 @@ func (a *app) jobEnv(ctx context.Context) []string {
 
 // slotVariable tells a command which of the worker's parallel jobs it is, counted from 0.
 const slotVariable = "RAFTBOARD_SLOT"
+
+func hiddenEnv(hidden client.Hidden) string { return transfer.HiddenVariable + "=" + string(hidden) }
 
 func slotEnv(held *client.Lease) string { return slotVariable + "=" + strconv.Itoa(held.Slot()) }
 

@@ -100,6 +100,7 @@ func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 
 // check refuses a command that cannot work, and returns the path of its program.
 func (l commandLine) check() (path string, err error) {
+	typed := l
 	l.pattern = meantPattern(l.pattern)
 	argv := l.command.Argv
 	path, err = program.Find(argv...)
@@ -131,25 +132,16 @@ func (l commandLine) check() (path string, err error) {
 	case err != nil:
 		return "", exitcode.Usagef(advice.Text, "%v", err)
 	}
-	return path, nil
+	return path, typed.refuseDoubts()
 }
 
-// warnOfDoubts warns of each part of the call that is allowed but probably a mistake, and then prints one line that
-// corrects them all.
-func (l commandLine) warnOfDoubts() {
-	console := l.a.console
-	advice := "" // for the last mistake found; l, which is a copy, gathers the corrections of all
-	if l.has("timeout") && !l.has("time-limit") {
-		console.Warn("warning: --timeout limits each call to the board, and does not stop the command")
-		advice = "to limit the command"
-		l = l.without("timeout")
-		l.flags["time-limit"] = "--time-limit " + l.a.g.Timeout.String()
-	}
+// refuseDoubts refuses a command that could run, but would finish every item without its input. The hint corrects all mistakes of the call.
+func (l commandLine) refuseDoubts() error {
 	argv := l.command.Argv
+	var cause, advice string // of the last mistake found; l, which is a copy, gathers the corrections of all
 	// A command with the word "work" may start a worker of its own, which does take the flag.
 	if at := slices.Index(argv, "--until-empty"); at > 0 && l.pattern != "" && !slices.Contains(argv, "work") {
-		console.Warn("warning: --until-empty comes after --, so it goes to the command and not to the worker")
-		advice = "put it before --"
+		cause, advice = "--until-empty comes after --, so it goes to the command and not to the worker", "put it before --"
 		l = l.without("until-empty")
 		l.flags["until-empty"] = argv[at]
 		l.command.Argv = slices.Concat(argv[:at], argv[at+1:])
@@ -159,14 +151,31 @@ func (l commandLine) warnOfDoubts() {
 		m = l.command.UnreadInput(l.pattern)
 	}
 	if m != nil {
-		console.Warn("warning: %s", m.Cause)
-		advice = m.Advice
+		cause, advice = m.Cause, m.Advice
 	}
-	if advice != "" {
-		console.Warn("hint: %s", l.advise(advice, m))
+	if cause == "" {
+		return nil
 	}
-	if m != nil && l.pattern != "" {
-		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done,parked} runs the items again, including those that other workers did well", l.pattern)
+	l.pattern = meantPattern(l.pattern)
+	return exitcode.Usagef(l.withTimeLimit().advise(advice, m), "%s; if you mean that, put the command into a script file", l.a.g.Mask(cause))
+}
+
+// mistakesTimeout tells whether --timeout seems to be meant as a limit on the command.
+func (l commandLine) mistakesTimeout() bool { return l.has("timeout") && !l.has("time-limit") }
+
+// withTimeLimit returns the call with --time-limit in place of a mistaken --timeout.
+func (l commandLine) withTimeLimit() commandLine {
+	if l.mistakesTimeout() {
+		l = l.without("timeout")
+		l.flags["time-limit"] = "--time-limit " + l.a.g.Timeout.String()
+	}
+	return l
+}
+
+func (l commandLine) warnOfTimeout() {
+	if l.mistakesTimeout() {
+		l.a.console.Warn("warning: --timeout limits each call to the board, and does not stop the command")
+		l.a.console.Warn("hint: to limit the command: %s", l.withTimeLimit())
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"raftboard/client"
@@ -19,9 +20,9 @@ import (
 	"raftboard/internal/fsm/counts"
 )
 
-// complete completes an item, and attaches the files at the given paths to its result. If a job completes its own item,
+// complete completes an item, and attaches files to its result. If a job completes its own item,
 // complete also attaches the files in $RAFTBOARD_OUT, because the job's worker can no longer do that afterwards.
-func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string) (err error) {
+func (a *app) complete(ctx context.Context, op *boardpb.Complete, attach transfer.Attach) (err error) {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
 	write := transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
@@ -31,11 +32,11 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 		if err := job.WithdrawCompletion(cli.Getenv("RAFTBOARD_OUT")); err != nil {
 			return err
 		}
-		if write.Files, err = filesLeftIn(cli.Getenv("RAFTBOARD_OUT")); err != nil {
-			return a.leaveToWorker(op, paths, err)
+		if write.Files, err = filesLeftIn(cli.Getenv("RAFTBOARD_OUT"), cmp.Or(attach.Hidden, transfer.HiddenOutput())); err != nil {
+			return a.leaveToWorker(op, attach, err)
 		}
 	}
-	if write.Files, err = transfer.Find(paths, write.Files...); err != nil {
+	if write.Files, err = transfer.Find(attach, write.Files...); err != nil {
 		return err
 	}
 	if len(write.Files) == 0 {
@@ -47,7 +48,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	write.Lease = &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
 	if inJob {
 		if write.Patience, err = a.patienceFor(ctx, op.Key); err != nil {
-			return a.leaveToWorker(op, paths, err)
+			return a.leaveToWorker(op, attach, err)
 		}
 	}
 	op.Attachments, err = write.Upload(ctx, a.remote, a.console)
@@ -57,7 +58,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	refused := transfer.RefusalIn(err)
 	err = cli.Refused(err)
 	if inJob && isStorageProblem(refused, err) {
-		return a.leaveToWorker(op, paths, err)
+		return a.leaveToWorker(op, attach, err)
 	}
 	return err
 }
@@ -79,11 +80,11 @@ func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bo
 	return a.lease(ctx, "completed", op.Key, cmd)
 }
 
-// leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files at the paths
+// leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files of --attach
 // into $RAFTBOARD_OUT. Even if all that succeeds, it returns cause as an error, because the item is not done yet.
-func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) error {
+func (a *app) leaveToWorker(op *boardpb.Complete, attach transfer.Attach, cause error) error {
 	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)
-	copies, err := copyIntoOutputs(out, paths)
+	copies, err := copyIntoOutputs(out, attach)
 	if err == nil {
 		err = job.LeaveCompletion(out, op, copies...)
 	}
@@ -93,12 +94,19 @@ func (a *app) leaveToWorker(op *boardpb.Complete, paths []string, cause error) e
 	return errors.Join(cause, err)
 }
 
-// copyIntoOutputs copies the files at the paths into the directory out, except those that are there already. It returns the names
+// copyIntoOutputs copies the files of --attach into the directory out, except those that are there already. It returns the names
 // of the copies.
-func copyIntoOutputs(out string, paths []string) (copies []string, _ error) {
-	files, err := transfer.Find(paths)
+func copyIntoOutputs(out string, attach transfer.Attach) (copies []string, _ error) {
+	files, err := transfer.Find(attach)
 	if err != nil {
 		return nil, err
+	}
+	// The worker goes by its own --hidden, with which it could send what this call was told to skip, or drop what it was told to send.
+	ofWorker := transfer.HiddenOutput()
+	differs := attach.Hidden != "" && ofWorker != "" && attach.Hidden != ofWorker
+	isDropped := func(f transfer.File) bool { return ofWorker.LeavesOut(f.Name) }
+	if differs || slices.ContainsFunc(files, isDropped) {
+		return nil, errors.New("the worker cannot take over, because it treats hidden files in another way than this call")
 	}
 	for _, f := range files {
 		to := filepath.Join(out, f.Name)
@@ -131,11 +139,11 @@ func copyFile(f transfer.File, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-func filesLeftIn(dir string) ([]transfer.File, error) {
+func filesLeftIn(dir string, hidden transfer.Hidden) ([]transfer.File, error) {
 	if has, err := job.HasOutputs(dir); !has || err != nil {
 		return nil, err
 	}
-	return transfer.Walk(dir, "")
+	return transfer.Walk(dir, "", hidden)
 }
 
 // patienceFor is how long a job waits for the attachment store: about as long as it would take to do the work again,

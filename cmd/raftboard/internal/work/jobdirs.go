@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/spf13/pflag"
+
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/internal/system/platform"
 )
 
@@ -19,7 +22,12 @@ func (w *workRun) makeDirs() (dirs *job.Dirs, release func()) {
 }
 
 func (w *workRun) filesOf(dirs *job.Dirs, lease *client.Lease) jobFiles {
-	return jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, keepFailed: w.runner.KeepFailed, show: w.display.sayLost}
+	return jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, keepFailed: w.runner.KeepFailed, hidden: w.runner.Hidden,
+		show: w.display.sayLost}
+}
+
+func declareHiddenOutput(flags *pflag.FlagSet, hidden *client.Hidden) {
+	transfer.HiddenFlag(flags, hidden, "in $RAFTBOARD_OUT")
 }
 
 func removeDirs(warn func(string), dirs *job.Dirs) {

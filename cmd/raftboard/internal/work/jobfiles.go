@@ -12,10 +12,10 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
+	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/kept"
 	wirepb "raftboard/transport/pb"
 )
@@ -27,6 +27,7 @@ type jobFiles struct {
 	noDirs     error // why the directories in and out do not exist, or nil
 	noLogs     bool
 	keepFailed bool
+	hidden     client.Hidden
 	kind       string               // see client.KeepOptions
 	show       func(warning string) // prints a warning, even under --quiet
 }
@@ -53,9 +54,6 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return context.Cause(ctx) // nil unless ctx has ended
-	case errors.Is(err, client.ErrForbidden) && transfer.RefusalIn(err).GetField() == "withheld":
-		f.warn("the command runs without some files: %v", err)
-		return nil
 	case f.noDirs != nil:
 		return client.RetryAfter(5*time.Second, f.noDirs)
 	}
@@ -153,7 +151,9 @@ func mayHaveKeptOutput(lease *client.Lease) bool {
 
 func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (client.Done, error) {
 	opts, stop := f.showProgress("storing its files")
+	opts.Hidden = f.hidden
 	done, err := send(client.KeepOptions{TransferOptions: opts, Kind: f.kind})
+	adviseOnHidden(err, "start work or run with --hidden skip or include, and retry the item; the job does not run again")
 	if shown := stop(); shown && err == nil {
 		_ = f.lease.Progress("stored its files", nil)
 	} else if e, is := errors.AsType[*kept.Error](err); is {
@@ -167,6 +167,22 @@ func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (cl
 	return done, err
 }
 
+// adviseOnHidden replaces the Go client's advice in a refusal of hidden files.
+func adviseOnHidden(err error, advice string) {
+	if refused, is := errors.AsType[*client.Error](err); is && refused.Result.GetField() == attachfile.FieldHidden {
+		refused.Result.Hint = advice
+	}
+}
+
+// keepUnstored saves the files of a failed attempt on this machine, and says where. No later attempt takes them for its output.
+func (f jobFiles) keepUnstored() string {
+	place := kept.PlaceOf("failed", f.lease.Loop().Board().Name(), f.lease.Loop().Board().Incarnation(), f.lease.Key())
+	if err := place.Keep(f.out, kept.Output{Key: f.lease.Key()}); err != nil {
+		return fmt.Sprintf("they could not be kept on this machine either: %v", err)
+	}
+	return fmt.Sprintf("they are kept on %s in %s", client.ThisProcess().Host, place.Files())
+}
+
 const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for logs --download"
 
 // storeFailed uploads the outputs of a failed attempt under --keep-failed, and otherwise says that they are dropped. It
@@ -174,10 +190,11 @@ const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for
 func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	const dropped = "its files in RAFTBOARD_OUT were dropped; --keep-failed stores them"
 	switch {
-	case len(job.ListFiles(f.out)) == 0: // there is nothing to store or to drop
+	case len(job.ListOutputs(f.out, f.hidden)) == 0: // there is nothing to store or to drop
 	case f.keepFailed:
-		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{}); err != nil {
-			f.warn("the files of the failed attempt at %s could not be stored: %v", f.lease.Key(), err)
+		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{Hidden: f.hidden}); err != nil {
+			adviseOnHidden(err, "give work or run --hidden skip or include")
+			f.warn("the files of the failed attempt at %s could not be stored: %v; %s", f.lease.Key(), err, f.keepUnstored())
 		}
 	// The attempt has already ended on the board, so it is too late to add the note to the reason of the failure.
 	case failure == nil || f.lease.Context().Err() != nil:
@@ -222,14 +239,14 @@ func (f jobFiles) checkResult(ctx context.Context) {
 	key := f.lease.Key()
 	page, _, err := f.lease.Loop().Board().ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: key, Keys: []string{key}}, client.ReadOptions{})
 	if len(page.GetItems()) == 0 {
-		f.warn("it is not known whether the result of %s has %s: %v", key, fileNames(job.ListFiles(f.out)), cmp.Or(err, errors.New("the item is no longer done")))
+		f.warn("it is not known whether the result of %s has %s: %v", key, fileNames(job.ListOutputs(f.out, f.hidden)), cmp.Or(err, errors.New("the item is no longer done")))
 		return
 	}
 	f.checkAttached(page.Items[0].Attachments)
 }
 
 func (f jobFiles) checkAttached(attached []*boardpb.Attachment) {
-	left := slices.DeleteFunc(job.ListFiles(f.out), func(file job.File) bool {
+	left := slices.DeleteFunc(job.ListOutputs(f.out, f.hidden), func(file job.File) bool {
 		return slices.ContainsFunc(attached, func(a *boardpb.Attachment) bool { return a.Name == file.Name && a.Size == uint64(file.Size) })
 	})
 	if len(left) > 0 {

@@ -28,7 +28,7 @@ for each item, give --claim KEY, or put "counts" into its answer.
 
 It prints nothing on stdout, which is the job's result. If the board does not store the progress, as
 during an outage, it warns and still exits with 0. The worker then delivers the counts. Where no
-worker can, as in a container, --add waits for the board, and fails if the amount is not stored.`,
+worker can, as in a container, --add waits for the board, and the command fails if a count is not stored.`,
 		Example: `raftboard run --claim claims/train -- raftboard progress 'epoch 3 of 10' --add usd=0.02`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
@@ -95,6 +95,8 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 	switch err := a.report(ctx, news.text, news.reports); {
 	case workerHasCounts && exitcode.From(err) == exitcode.Unavailable:
 		a.console.Warn("warning: the progress was not stored, so the worker will deliver its counts: %s", cli.Plain(a.console.ErrorText(err)))
+	case err != nil && len(news.totals) > 0 && !noted: // nobody else has these counts
+		return err
 	case err != nil && ctx.Err() == nil:
 		a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
 	case noted && err == nil:

@@ -125,15 +125,16 @@ func (a *app) warnOfTotals(held *boardpb.LeaseRef, totals []*boardpb.Count) {
 
 // confirmCounts sends the counts that the job of "raftboard run" has left unsent. It waits a minute for the board, as a
 // stopping worker does.
-func (a *app) confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Count) {
+func confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Count) error {
 	if len(totals) == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if _, err := held.Loop().Board().Report(ctx, counts.Report(held.For(), totals).Attempts...); err != nil {
-		a.console.WarnOfLoss("warning: sums and budgets may lack the counts of %s: %v", held.Key(), err)
+		return fmt.Errorf("sums and budgets may lack the counts of %s: %w", held.Key(), err)
 	}
+	return nil
 }
 
 func parseCountFlags(count, add []string) (totals, amounts []*boardpb.Count, _ error) {

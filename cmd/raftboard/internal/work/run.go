@@ -34,6 +34,7 @@ type runFlags struct {
 	requireFinish bool
 	noLogs        bool
 	keepFailed    bool
+	hidden        client.Hidden
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -76,7 +77,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if err != nil {
 				return err
 			}
-			line.warnOfDoubts()
+			line.warnOfTimeout()
 			return a.run(ctx, &f, line, path)
 		}})
 	declareReplace(c.Flags())
@@ -93,6 +94,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	acceptStrict(c.Flags())
 	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&f.keepFailed, "keep-failed", false, keepFailedUsage)
+	declareHiddenOutput(c.Flags(), &f.hidden)
 	return c
 }
 
@@ -160,8 +162,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		relay.Log = a.logOf(lease, nil)
 	}
 	dirs := guard.MakeDirs()
-	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs, keepFailed: f.keepFailed, kind: fmt.Sprintf("run %q", argv),
-		show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
+	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs, keepFailed: f.keepFailed, hidden: f.hidden,
+		kind: fmt.Sprintf("run %q", argv), show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
 	defer removeDirs(files.show, dirs)
 	files.warnOfInputs()
 	if done, found, err := files.storeKept(ctx); found {
@@ -198,12 +200,17 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	storePendingSteps(storing, files.in, lease, files.show)
 	stopStoring()
 	stopCounts()
-	defer a.confirmCounts(ctx, lease, job.CountFileOf(files.in, lease.For()).Read().Unsent())
+	unsent := job.CountFileOf(files.in, lease.For()).Read().Unsent()
 	stop()
 	if err := relay.Finish(process, ending); err != nil {
 		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)
 	}
-	return a.finishChild(ctx, f, endedChild{name: argv[0], ending: ending, files: files, relay: &relay})
+	err = a.finishChild(ctx, f, endedChild{name: argv[0], ending: ending, files: files, relay: &relay})
+	uncounted := confirmCounts(ctx, lease, unsent)
+	if err != nil && uncounted != nil { // the exit status stays that of the command
+		a.console.WarnOfLoss("warning: %v", uncounted)
+	}
+	return cmp.Or(err, uncounted)
 }
 
 // childCommand prepares the command's process. env is the environment from childEnv.
@@ -211,7 +218,7 @@ func (a *app) childCommand(f *runFlags, argv, env []string) *exec.Cmd {
 	cmd := program.Command(argv...)
 	// The slot is the number of a worker's parallel job. If run is itself inside such a job, the command keeps that
 	// number.
-	cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"))
+	cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0"), hiddenEnv(f.hidden))
 	// Pass on stdin unless it is a terminal. If run is in the background, the command would take typed input away from the shell.
 	if !a.console.StdinTerminal {
 		cmd.Stdin = os.Stdin

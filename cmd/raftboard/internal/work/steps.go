@@ -149,7 +149,8 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		a.console.Warn("the step %s %v", name, err)
 		value, err = output, nil
 	}
-	if ran && (errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput)) {
+	isUnfit := errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput) || errors.Is(err, job.ErrCutShort)
+	if ran && isUnfit {
 		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true, Reason: a.g.Mask(err.Error())}
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: errors.Join(err, notParked).Error()}
@@ -212,14 +213,13 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 		_, _ = a.console.Stdout.Write(out) // the output may say why the command failed
 		return nil, &exitcode.Silent{Status: exit.Status}
 	// Either the step was stopped, in which case even a command that exits with 0 may be half done, or the command could not
-	// be run. ErrWaitDelay only means that a background process still has the output open.
+	// be run.
 	case ctx.Err() != nil, err != nil && !errors.Is(err, exec.ErrWaitDelay):
 		return nil, cmp.Or(ctx.Err(), err)
+	case err != nil:
+		return nil, fmt.Errorf("the step %q is not stored: %w", name, job.ErrCutShort)
 	case !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0:
 		return nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
-	}
-	if errors.Is(err, exec.ErrWaitDelay) {
-		a.console.WarnOfLoss("warning: the step %s ended without waiting for its background processes; their later output is ignored", name)
 	}
 	value := jsonform.AppendString(nil, string(out))
 	if hadInput && !a.hasInputLeft() {

@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
@@ -188,7 +189,7 @@ func (w *stepWait) checkJob(ctx context.Context) error {
 		return err
 	}
 	const named = 3 // the most changed files that the error names
-	if files := job.ListFiles(cli.Getenv("RAFTBOARD_OUT")); len(files) > 0 {
+	if files := job.ListOutputs(cli.Getenv("RAFTBOARD_OUT"), transfer.HiddenOutput()); len(files) > 0 {
 		return fmt.Errorf("RAFTBOARD_OUT has %s, so %w", board.SomeOf([]string{files[0].Name}, uint64(len(files))), steps.WaitAfterFiles(w.name))
 	}
 	changed, err := treeChanges(ctx)

@@ -335,11 +335,13 @@ func (a *app) completeCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var result, resultsKey string
 	var text bool
-	var cites, attach []string
+	var cites []string
+	var attach transfer.Attach
 	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
 		Long: `Nobody can claim a finished item until it is retried. Inside a command of work or run, KEY
 defaults to the command's item. Its result then also gets the files in $RAFTBOARD_OUT. If the store
-stays unavailable, complete postpones that item and fails. Files that can never fit park it.`,
+stays unavailable, complete postpones that item and fails. Files that can never fit park it,
+and so do hidden ones, unless --hidden of this command or of the worker settles them.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
 raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 		Args: cli.KeyOrOwnItem,

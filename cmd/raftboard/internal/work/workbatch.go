@@ -120,6 +120,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
 	env := append(w.batchEnv(running, leases), dirs.Env()...)
+	env = append(env, hiddenEnv(w.runner.Hidden))
 	stopCounts := job.ForwardCounts(dirs.In(), leases...)
 	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.outputOf(given[0].Lease, prefix)))
 	stopCounts()
@@ -132,11 +133,15 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	for _, item := range given {
 		storePendingSteps(w.aborted, dirs.In(), item.Lease, w.display.sayLost)
 		answer, answered := answers[item.Lease.Key()]
-		if answer.Ignored != "" {
-			w.display.sayLost(prefix + answer.Ignored)
-		}
 		if err := count(item.Lease, answer.Counts); err != nil {
-			w.display.sayLost(fmt.Sprintf("warning: a count of %s was not stored: %v", item.Lease.Key(), err))
+			uncounted := fmt.Errorf("a count of %s was not stored: %w", item.Lease.Key(), err)
+			// Sums and budgets would miss the cost of a done item.
+			if answered && answer.Err == nil {
+				_, _ = fmt.Fprintf(item.Lease.Stderr(), "raftboard: the result of %s was %s\n", item.Lease.Key(), answer.Result) // a log takes everything
+				answer = job.Answer{Park: true, Err: uncounted}
+			} else {
+				w.display.sayLost("warning: " + uncounted.Error())
+			}
 		}
 		err := failure // the error of the command as a whole, which stays unless the command has answered this item
 		switch {
@@ -154,17 +159,19 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	}
 }
 
-// count reports the counts in a command's answer, such as tokens. It sends them one by one, so that a bad count loses
-// neither the other counts nor the result.
+// count reports the counts in a command's answer, such as tokens. It sends them one by one, so that a bad count does not lose the
+// others. An object among them is no count: a provider's report of usage has such objects, which only break its totals down.
 func count(lease *client.Lease, counts json.RawMessage) (err error) {
 	var totals map[string]any
 	if counts != nil && json.Unmarshal(counts, &totals) != nil {
 		return errors.New(`"counts" must be an object such as {"tokens":52}`)
 	}
 	for name, total := range totals {
-		if n, isNumber := total.(float64); isNumber {
+		switch n := total.(type) {
+		case nil, map[string]any:
+		case float64:
 			err = cmp.Or(lease.Progress("", map[string]float64{name: n}), err)
-		} else if total != nil {
+		default:
 			err = fmt.Errorf("%.40q is not a number", name)
 		}
 	}

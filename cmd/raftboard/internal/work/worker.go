@@ -63,7 +63,8 @@ time is over, and then runs again from the top. That uses no attempt, and none o
 CMD finds the item's files in $RAFTBOARD_IN, and those of its prerequisites' results below needs/KEY
 there. What it leaves in $RAFTBOARD_OUT is attached to the result. Files that cannot be stored stay
 on this machine, and a later attempt stores them without running CMD again. While the store is down,
-that uses no attempt. Except with --git, --time-limit includes the transfers.
+that uses no attempt. Hidden files there, such as .env, park the item until --hidden includes or
+skips them. Except with --git, --time-limit includes the transfers.
 
 To start one coding agent for each item, run:
   raftboard work 'claims/*' --require-finish -- claude -p
@@ -177,9 +178,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return err
 			}
 			// The board will refuse a bare name that no namespace declares. The hint of that refusal corrects the whole
-			// line, so no warnings are needed then.
+			// line, so no warning is needed then.
 			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) {
-				line.warnOfDoubts()
+				line.warnOfTimeout()
 			}
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
@@ -203,6 +204,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	acceptStrict(c.Flags())
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
+	declareHiddenOutput(c.Flags(), &runner.Hidden)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
@@ -379,7 +381,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	env = append(env, slotEnv(lease))
+	env = append(env, slotEnv(lease), hiddenEnv(w.runner.Hidden))
 	log := w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, argv, input, env, log)
@@ -453,7 +455,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case errors.Is(err, client.ErrItemCancelled): // pass it on, and do not report it as a lost lease
 	case errors.Is(err, client.ErrLost):
 		return w.leaseLost(lease, "")
-	case errors.Is(err, job.ErrNotText):
+	case errors.Is(err, job.ErrNotText), errors.Is(err, job.ErrCutShort):
 		return client.Permanent(err)
 	case errors.Is(err, job.ErrTooLarge):
 		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard retry %s -b %s", err, lease.Key(), w.g.Board))

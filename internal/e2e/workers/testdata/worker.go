@@ -80,7 +80,7 @@ func run(ctx context.Context, job *typed.Job[string]) (any, error) {
 func main() {
 	ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { log.Print("stopping") })
-	options := typed.WorkOptions{Pattern: os.Args[1], Strict: os.Getenv("STRICT") != ""}
+	options := typed.WorkOptions{Pattern: os.Args[1]}
 	options.Duration, _ = time.ParseDuration(os.Getenv("TTL") + "s")
 	options.DrainTimeout, _ = time.ParseDuration(os.Getenv("DRAIN_TIMEOUT") + "s")
 	options.RetryFor, _ = time.ParseDuration(os.Getenv("RETRY_FOR") + "s")

@@ -58,11 +58,10 @@ async function run(job) {
   return ask(job, `${url}/result?${answers}`);
 }
 
-const { TTL, DRAIN_TIMEOUT, STRICT, SLOTS, MAX_ATTEMPTS, RETRY_FOR } = process.env;
+const { TTL, DRAIN_TIMEOUT, SLOTS, MAX_ATTEMPTS, RETRY_FOR } = process.env;
 const options = {};
 if (TTL) options.ttlMs = TTL * 1000;
 if (DRAIN_TIMEOUT) options.drainTimeoutMs = DRAIN_TIMEOUT * 1000;
-if (STRICT) options.strict = true;
 if (SLOTS) options.concurrency = Number(SLOTS);
 if (MAX_ATTEMPTS) options.maxAttempts = Number(MAX_ATTEMPTS);
 if (RETRY_FOR) options.retryForMs = RETRY_FOR * 1000;
