@@ -57,7 +57,7 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 }
 
 // SetAttachmentGrace sets how long the store keeps a file after the last reference to it has gone. The time must be at least a
-// second. The call needs the role operator and feature level 4.
+// second. The call needs the role operator.
 func (cl *Cluster) SetAttachmentGrace(ctx context.Context, grace time.Duration) (*wirepb.SettingsResponse, error) {
 	set := &boardpb.ClusterSet{AttachmentGraceMs: new(wholeMillis(grace))}
 	if _, err := cl.c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_ClusterSet{ClusterSet: set}}); err != nil {

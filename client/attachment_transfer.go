@@ -153,7 +153,7 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 		case g.flowing && repeats < leastTries && isStoreDown(err):
 			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second))
 			repeats++
-		case errors.Is(err, ErrStoreUnavailable), featureAttachments.missingIn(err):
+		case errors.Is(err, ErrStoreUnavailable):
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}

@@ -18,8 +18,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport"
@@ -321,23 +319,4 @@ func breakStore(t *testing.T, cluster *clustertest.Cluster, d time.Duration) {
 	mustBe(t, errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)), nil)
 	mend := time.AfterFunc(d, func() { mustBe(t, errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)), nil) })
 	t.Cleanup(func() { mend.Stop() })
-}
-
-func TestAnOlderNodeOrLevelRefusesFilesWithTheNextStep(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
-		_, err := b.UploadDir(t.Context(), dirWith(t, "a"), client.TransferOptions{})
-		mustBe(t, err, client.ErrNotActive)
-		_, err = b.client.Cluster().SetAttachmentGrace(t.Context(), time.Hour)
-		mustBe(t, err, client.ErrNotActive)
-
-		listener, err := b.cluster.Net.Listen("older:8970")
-		mustBe(t, err, nil)
-		withoutTheService := grpc.NewServer()
-		defer withoutTheService.Stop()
-		go func() { _ = withoutTheService.Serve(listener) }()
-		_, err = dial(t, b.cluster, "ann", "older:8970").Board("").Upload(t.Context(), "a", strings.NewReader(""), 0, client.TransferOptions{})
-		mustBe(t, err, client.ErrNotActive, "a proxy must pass")
-	})
 }

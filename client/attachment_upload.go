@@ -20,7 +20,7 @@ import (
 
 // Upload stores the first size bytes of r, and returns what a write needs in order to attach them: see Done, SetOptions,
 // AppendOptions, Changes and boardpb.Item. The caller may change the name. Content that nothing attaches is deleted after
-// the cluster's grace period. It needs feature level 4. From level 5 on, a file keeps its executable bit.
+// the cluster's grace period. A file keeps its executable bit.
 //
 // A transfer has no timeout while bytes move. It waits while its node has too many transfers, continues on another node if one
 // fails, and ends with ErrUnavailable once it has made no progress for Config.Timeout. ErrStoreUnavailable means that no node could

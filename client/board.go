@@ -43,8 +43,8 @@ type Board struct {
 	checking bool // checkNewLeases is due; guarded by mu
 	polling  bool // pollEndings has a goroutine; guarded by mu
 
-	reports  atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
-	features featureMemory
+	reports   atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
+	keysShort keyShortage
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the
@@ -78,7 +78,7 @@ func (c *Client) BoardOf(name, incarnation string) *Board {
 func (c *Client) newBoard(name string) *Board {
 	b := &Board{c: c, name: name, leases: map[leaseID]*Lease{}, shown: map[leaseID]time.Time{}, phasesRead: map[string]uint64{}}
 	b.lines.byTarget = map[string]*waitLine{}
-	b.writes = writes{c: c, send: b.applyOnce}
+	b.writes = writes{c: c, board: b, send: b.applyOnce}
 	return b
 }
 
@@ -129,7 +129,7 @@ func (b *Board) applyOnce(ctx context.Context, cmd *boardpb.Command) (*boardpb.R
 	if err != nil {
 		return nil, err
 	}
-	return b.c.strict(refusal(explainUnknownEvent(cmd, ans.result)))
+	return settled(refusal(ans.result))
 }
 
 // submitKeyed sends a command under an idempotency key. A board takes so many of them an hour from one
@@ -172,25 +172,8 @@ func randomHex(n int) string {
 // submit completes a new command of this board and sends it.
 func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	b.address(ctx, cmd)
-	if namesDiskLimit(cmd) {
-		return b.submitDiskLimits(ctx, cmd)
-	}
-	if namesFailureKind(cmd) {
-		return b.submitFailureKinds(ctx, cmd)
-	}
-	if cmd.GetLoopOpen().GetProcess().GetPolicy().GetFinishesWork() {
-		return b.submitFinishingLoop(ctx, cmd)
-	}
-	if pausesOrExplains(cmd) {
-		return b.submitReleases(ctx, cmd)
-	}
-	if namesItsJob(cmd) && cmd.UnderItem == "" && b.itemIn(ctx, jobKey{}) != "" {
-		named := proto.CloneOf(cmd)
-		named.UnderItem = b.itemIn(ctx, jobKey{})
-		// A cluster below feature level 4 refuses the name, and would have no use for it.
-		if ans, err := b.resubmit(ctx, named); !featureJobName.refusedWith(cmp.Or(ans.result.GetCode(), CodeOf(err))) {
-			return ans, err
-		}
+	if namesItsJob(cmd) && cmd.UnderItem == "" {
+		cmd.UnderItem = b.itemIn(ctx, jobKey{})
 	}
 	return b.resubmit(ctx, cmd)
 }
@@ -211,7 +194,7 @@ func (b *Board) resubmit(ctx context.Context, cmd *boardpb.Command) (answer, err
 	if err != nil {
 		return answer{}, err
 	}
-	ans, err := b.c.doWithCounts(ctx, cmd)
+	ans, err := b.c.do(ctx, cmd)
 	if err != nil {
 		return ans, err
 	}

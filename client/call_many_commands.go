@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
 )
 
@@ -36,13 +35,4 @@ func ofAllCommands(ctx context.Context, err error) error {
 		}
 	}
 	return err
-}
-
-// requireOK turns an outcome other than ok, such as a hook's objection, into an error, because
-// the caller cannot go on after it.
-func requireOK(res *boardpb.Result, err error) (*boardpb.Result, error) {
-	if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-		return nil, &Error{Result: res}
-	}
-	return res, err
 }

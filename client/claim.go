@@ -20,26 +20,26 @@ type ClaimOptions struct {
 	Wait     time.Duration // how long to wait for what others hold, or for an item; at most MaxWait; 0: not at all
 
 	// MaxAttempts makes the board park the item if Lease.Attempt is at least this and the lease ends without a
-	// completion or a refund. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
+	// completion or a refund. 0 is no limit.
 	MaxAttempts uint32
 	// TimeLimit fails the attempt this long after the grant, however often the lease is renewed. The lease's context
-	// then ends with ErrTimeLimit. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
+	// then ends with ErrTimeLimit. 0 is no limit.
 	TimeLimit time.Duration
 	// RetriesAlone makes ClaimBatch end before an item that is past its first attempt, or after it if it comes first.
-	// Where each item takes a commit of its own, as below feature level 3, the batch always ends after that item.
+	// Where each item takes a commit of its own, the batch always ends after that item.
 	RetriesAlone bool
 }
 
 // Claim asks for the lease of a key. Granted, it returns a *Lease that is kept alive;
-// held, done and not_ready are outcomes in the Result, with a nil Lease.
+// otherwise the error is ErrHeld, ErrDone or ErrNotReady, and the Result says more.
 //
 // With ClaimOptions.Wait a claim whose key is held, delayed, blocked, paused or at a limit waits on the
 // board, in the order of arrival, across changes of the leader and lost connections. It is
-// granted in the commit that frees the key. If that does not come in time, the outcome is timeout.
+// granted in the commit that frees the key. If that does not come in time, the error is ErrTimeout.
 // It does not wait for an item that is parked, cancelled or assigned to another name.
 // When the board has no room for another wait, the claim polls instead, behind those that wait there.
 // The client confirms a grant that it waited for. If the program has died meanwhile, the key is free
-// again within 5 s and has used no attempt; that needs feature level 2.
+// again within 5 s and has used no attempt.
 //
 // ctx is the context of the work and not of the call alone: when it ends, the lease is
 // let go and runs out. So derive it, and cancel it when the work function returns. If
@@ -64,12 +64,9 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 	return l.claimAny(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
 }
 
-// ClaimNext asks for the first claimable posted item that matches pattern; none is the
-// outcome timeout, with the namespace's counts. A wait ends early, with the Field "finished", once
+// ClaimNext asks for the first claimable posted item that matches pattern; none is
+// ErrTimeout, with the namespace's counts in the Result. A wait ends early, with the Field "finished", once
 // an open queue has been finished and its last item has ended. The rest is as in Claim.
-//
-// Under WithIdempotencyKey it sends one command only. Below feature level 2 that may not reach the
-// end of a long queue: Result.Next is then set, and ClaimOptions.After continues there.
 func (l *Loop) ClaimNext(ctx context.Context, pattern string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
 	return l.claim(ctx, ctx, opts, claimNextCommand(opts.next(pattern)))
 }
@@ -114,18 +111,15 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 	if err != nil {
 		return nil, nil, err
 	}
-	if timeLimitOf(cmd) != 0 {
-		featureTimeLimit.explain(ans.result)
-	}
-	res, err := l.c.strict(refusal(ans.result))
-	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {
+	res, err := settled(refusal(ans.result))
+	if err != nil {
 		return nil, res, err
 	}
 	return ans.leases, res, nil
 }
 
-// Txn applies several operations at once, or none. A failing guard is the outcome
-// conflict, with FailedGuard; a refused operation an *Error with FailedOp. What it claims
+// Txn applies several operations at once, or none. A failing guard is
+// ErrConflict, with FailedGuard; a refused operation an *Error with FailedOp. What it claims
 // is kept alive while ctx lives: Held finds the Lease.
 func (l *Loop) Txn(ctx context.Context, guards []*boardpb.Guard, ops []*boardpb.TxnOp) (*boardpb.Result, error) {
 	return l.apply(ctx, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: &boardpb.Txn{Guards: guards, Ops: ops}}})
@@ -324,14 +318,8 @@ func (l *Loop) giveBack(key string, generation uint64) {
 			return
 		}
 	}
-	release := func(refund bool) (answer, error) {
-		op := &boardpb.Release{Key: key, Generation: generation, Refund: refund}
-		return l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	}
-	ans, err := release(true) // nobody worked on the item, so it keeps its attempt
-	if featureRefund.refusedIn(ans.result) {
-		_, err = release(false)
-	}
+	op := &boardpb.Release{Key: key, Generation: generation, Refund: true} // nobody worked on the item, so it keeps its attempt
+	_, err := l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	// A lock that the loop had taken before outlives the refund, even if its work has ended since.
 	if err != nil || lock && l.Held(key, generation) == nil {
 		l.addLetGo(&boardpb.LeaseRef{Key: key, Generation: generation})

@@ -61,7 +61,7 @@ func forEachClaimWay(t *testing.T, test func(t *testing.T, take func() (finish f
 		for _, delayed := range []string{"request", "answer"} {
 			t.Run(name+", late "+delayed, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+					b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 					res, err := b.DefinePhases(t.Context(), &boardpb.PhaseSpec{Id: "p"})
 					ok(t, "define", res, err)
 					l, from, to := b.loopOf("w2"), "w2", b.cluster.Members[0].Host

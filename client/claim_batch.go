@@ -12,8 +12,8 @@ import (
 // ready and does not wait for the batch to fill: opts.Wait waits for the first item only. The Result is the
 // grant of the first item, or says why there is none. Once it has an item, ClaimBatch returns no error.
 //
-// Up to 256 items take one commit, unless their values are too large for one answer. Below feature level 3
-// each item takes one. A retry under the same WithIdempotencyKey gets the same items.
+// Up to 256 items take one commit, unless their values are too large for one answer.
+// A retry under the same WithIdempotencyKey gets the same items.
 func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts ClaimOptions) ([]*Lease, *boardpb.Result, error) {
 	if err := checkBatchSize(n); err != nil {
 		return nil, nil, err
@@ -85,14 +85,14 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 	case err != nil:
 		return nil, nil, err
 	}
-	res, err = l.c.strict(refusal(res)) // with Config.Strict, any outcome but ok becomes an error
+	res, err = settled(refusal(res))
 	return nil, res, err
 }
 
 // claimReady adds items to leases without waiting. The Result or the error says why it got no more.
 func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClaim, leases []*Lease) (_ []*Lease, res *boardpb.Result, err error) {
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
-	// Claim many items with each command. If the cluster cannot do that, the second loop claims them one by one.
+	// Claim many items with each command. If the board refuses that, the second loop claims them one by one.
 	for c.wantsMore(leases) {
 		steps := c.steps(len(leases))
 		ans, err := l.b.sendBatch(keys.next(ctx), steps, send)
@@ -113,7 +113,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 	for c.wantsMore(leases) {
 		var one []*Lease
 		one, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{}, claimNextCommand(c.op))
-		res, err = lenient(res, err) // undo Config.Strict, because claimUpTo acts on the outcome itself
+		res, err = SplitOutcome(res, err) // claimUpTo acts on the outcome itself
 		if len(one) == 0 {
 			break
 		}

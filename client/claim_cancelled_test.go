@@ -30,7 +30,7 @@ func (c atTheGrant) Value(key any) any {
 func TestAClaimThatIsCancelledAtItsGrantDoesNotConfirmIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		l := b.loopOf("w2")
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -51,7 +51,7 @@ func TestAClaimThatIsCancelledAtItsGrantDoesNotConfirmIt(t *testing.T) {
 func TestAClaimThatIsCancelledInItsConfirmationGivesBackOnlyWhatIsNew(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		theirs, l := claim(t, t.Context(), b.loopOf("w3"), "jobs/b", time.Hour), b.loopOf("w2")
 		claim(t, t.Context(), l, "jobs/a", time.Hour)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -74,7 +74,7 @@ func TestAClaimThatIsCancelledInItsConfirmationGivesBackOnlyWhatIsNew(t *testing
 func TestACancelledClaimOfAnAttachedLoopReturnsAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		opened := b.loopOf("w2")
 		l := opened.Board().AttachLoop(opened.ID())
 		ctx, cancel := context.WithCancel(t.Context())
@@ -98,7 +98,7 @@ func TestACancelledClaimOfAnAttachedLoopReturnsAtOnce(t *testing.T) {
 func TestCloseEndsTheLoopAfterACancelledWaitForNews(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		l := b.loopOf("w2")
 		claim(t, t.Context(), l, "jobs/a", time.Hour)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -115,7 +115,7 @@ func TestCloseEndsTheLoopAfterACancelledWaitForNews(t *testing.T) {
 func TestCloseKeepsTimeForItsOwnCommand(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		l := b.loopOf("w2")
 		ctx, cancel := context.WithCancel(t.Context())
 		waiter := waitFor(ctx, forAnItem(l), time.Minute)

@@ -35,12 +35,7 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 	const timed = false   // only the answer to the confirmation must tell when the lease ends
 	const recalled = true // if no answer comes, a later repeat of the claim gets a remembered one
 	ans, err := l.await(offering, waits, timed, func(g grant) bool { return l.mayBeInUse(cmd, g, recalled) })
-	switch {
-	case err != nil:
-	// The cluster is too old for grants that must be confirmed, so the claim waits for an ordinary grant.
-	case featureConfirmedGrant.refusedIn(ans.result):
-		ans, _, err = l.search(ctx, work, waiting(cmd, wait))
-	case ans.result.Outcome == boardpb.Outcome_OUTCOME_OK:
+	if err == nil && ans.result.Outcome == boardpb.Outcome_OUTCOME_OK {
 		return l.confirm(ctx, work, waits, ans)
 	}
 	return ans, err

@@ -23,7 +23,7 @@ func TestAProgramThatDiesInAWaitHoldsNoLease(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"", "its-own-key"} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 2, jobSettings(0, 0))
+			b := newJobBoard(t, 1, jobSettings(0, 0))
 			dead := dial(t, b.cluster, "w2", b.cluster.Addrs()...)
 			l, err := dead.Board("jobs").OpenLoop(t.Context(), client.LoopOptions{})
 			b.wantError(err, nil)
@@ -39,37 +39,35 @@ func TestAProgramThatDiesInAWaitHoldsNoLease(t *testing.T) {
 
 func TestKeepalivesRenewALeaseThatWasWaitedFor(t *testing.T) {
 	t.Parallel()
-	for level := uint32(1); level <= 3; level++ {
-		for _, key := range []string{"", "its-own-key"} {
-			synctest.Test(t, func(t *testing.T) {
-				b := newJobBoard(t, 1, level, jobSettings(0, 0))
-				l, err := b.OpenLoop(t.Context(), client.LoopOptions{Manual: true})
+	for _, key := range []string{"", "its-own-key"} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, jobSettings(0, 0))
+			l, err := b.OpenLoop(t.Context(), client.LoopOptions{Manual: true})
+			b.wantError(err, nil)
+			waiter := waitFor(client.WithIdempotencyKey(t.Context(), key), forAnItem(l), time.Minute)
+			time.Sleep(5 * time.Second)
+			res, err := b.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{})
+			ok(t, "post", res, err)
+			got := <-waiter
+			if ok(t, "claim", got.res, got.err).Renewed {
+				t.Errorf("the grant looks like a renewal")
+			}
+			for range 10 {
+				time.Sleep(20 * time.Second)
+				_, err := l.Keepalive(t.Context())
 				b.wantError(err, nil)
-				waiter := waitFor(client.WithIdempotencyKey(t.Context(), key), forAnItem(l), time.Minute)
-				time.Sleep(5 * time.Second)
-				res, err := b.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{})
-				ok(t, "post", res, err)
-				got := <-waiter
-				if ok(t, "claim", got.res, got.err).Renewed {
-					t.Errorf("level %d: the grant looks like a renewal", level)
-				}
-				for range 10 {
-					time.Sleep(20 * time.Second)
-					_, err := l.Keepalive(t.Context())
-					b.wantError(err, nil)
-				}
-				if b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1); isLost(got.lease) {
-					t.Errorf("level %d: the lease was lost", level)
-				}
-			})
-		}
+			}
+			if b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1); isLost(got.lease) {
+				t.Errorf("the lease was lost")
+			}
+		})
 	}
 }
 
 func TestAClaimThatNeedNotWaitTakesOneCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		l, err := b.OpenLoop(t.Context(), client.LoopOptions{Manual: true})
 		b.wantError(err, nil)
 		node := b.cluster.Members[0].Server.Node()
@@ -86,7 +84,7 @@ func TestAClaimWhoseGrantLapsedUnseenGoesOn(t *testing.T) {
 	for _, taken := range []bool{false, true} {
 		t.Run(fmt.Sprint("taken by another: ", taken), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+				b := newJobBoard(t, 1, jobSettings(0, 0))
 				l, err := dial(t, b.cluster, "w2", b.cluster.Addrs()...).Board("jobs").OpenLoop(t.Context(), client.LoopOptions{TTL: time.Hour})
 				b.wantError(err, nil)
 				waiter := waitFor(t.Context(), forAnItem(l), 5*time.Minute)
@@ -117,7 +115,7 @@ func TestAClaimWhoseGrantLapsedUnseenGoesOn(t *testing.T) {
 func TestTheRetryOfAWaitingClaimDoesNotTakeTheKeyAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		l, err := b.OpenLoop(t.Context(), client.LoopOptions{})
 		b.wantError(err, nil)
 		ask := func() waited {
@@ -127,13 +125,13 @@ func TestTheRetryOfAWaitingClaimDoesNotTakeTheKeyAgain(t *testing.T) {
 		if first.lease == nil || second.lease != first.lease || !second.res.Replayed {
 			t.Fatalf("first %v, %v; second %v, %v", first.res, first.err, second.res, second.err)
 		}
-		res, err := first.lease.Release(t.Context())
+		res, err := first.lease.GiveBack(t.Context())
 		ok(t, "release", res, err)
 		third := ask()
 		if !ok(t, "after the release", third.res, third.err).Replayed || !isLost(third.lease) || third.lease.Context().Err() == nil {
 			t.Errorf("after the release: %v; want the first answer with a lease that is lost", third.res)
 		}
-		b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_READY, 1, 1)
+		b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_READY, 1, 0)
 		b.wantError(l.Close(t.Context()), nil)
 		if last := ask(); !ok(t, "after the loop's end", last.res, last.err).Replayed || !isLost(last.lease) {
 			t.Errorf("after the loop's end: %v; want the first answer with a lease that is lost", last.res)
@@ -144,7 +142,7 @@ func TestTheRetryOfAWaitingClaimDoesNotTakeTheKeyAgain(t *testing.T) {
 func TestTheRetryOfAWaitingClaimOfSeveralKeysLosesOnlyThoseThatEnded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		l := b.loopOf("w2")
 		ask := func() []*client.Lease {
 			leases, res, err := l.ClaimAll(client.WithIdempotencyKey(t.Context(), "k"), []string{"jobs/a", "jobs/b"}, client.ClaimOptions{Wait: time.Minute})
@@ -182,7 +180,7 @@ func TestALapsedGrantLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
 	for _, cancelled := range []bool{false, true} {
 		t.Run(fmt.Sprint("cancelled: ", cancelled), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
+				b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 				l := b.loopOf("w2")
 				claim(t, t.Context(), l, "jobs/a", time.Hour)
 				theirs := claim(t, t.Context(), b.loopOf("w3"), "jobs/b", time.Hour)
@@ -213,7 +211,7 @@ func TestALapsedGrantLeavesAloneWhatTheLoopHeldBefore(t *testing.T) {
 func TestAWaiterGetsItsOwnDurationAfterAKilledWaiterOfItsLoop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		theirs, l := claim(t, t.Context(), b.loopOf("w3"), "jobs/a", time.Hour), b.loopOf("w2")
 		killed := dial(t, b.cluster, "w2", b.cluster.Addrs()...)
 		waitFor(t.Context(), keyed(killed.Board("jobs").AttachLoop(l.ID()), "jobs/a"), time.Minute)
@@ -232,7 +230,7 @@ func TestAWaiterGetsItsOwnDurationAfterAKilledWaiterOfItsLoop(t *testing.T) {
 func TestAWaitingTakeoverLeavesTheKeyToANewerOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		theirs := claim(t, t.Context(), b.loopOf("w3"), "jobs/a", time.Hour)
 		takeOver := func(l *client.Loop) <-chan waited {
 			defer time.Sleep(time.Second)

@@ -113,7 +113,7 @@ func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
 	if l.manual {
 		return false
 	}
-	if l.c.node != nil || ctx.Err() != nil || l.b.features.lacks(featureWorkBatch) {
+	if l.c.node != nil || ctx.Err() != nil || l.b.keysShort.lasts() {
 		return false
 	}
 	// A batch cannot carry the idempotency key or the call ID of one of its callers.

@@ -49,7 +49,7 @@ func TestWorkSharesCommitsAndDoesEachItemOnceThroughLostAnswersAndALeaderChange(
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const items, slots = 600, 24
-		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 3, jobSettings(0, 0))
 		b.postMany(items, 8)
 		b.addLatency()
 		loss := &losing{rand: rand.New(rand.NewPCG(1, 2))}
@@ -91,7 +91,7 @@ func TestWorkSharesCommitsAndDoesEachItemOnceThroughLostAnswersAndALeaderChange(
 func TestALoneSlotWaitsForNothingButItsOwnAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(6, 8)
 		b.addLatency()
 		lease := b.hold(1)[0]
@@ -113,7 +113,7 @@ func TestABurstFillsAllIdleSlotsInAFewRoundTrips(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const slots = 100
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.addLatency()
 		ctx, stop := context.WithCancel(t.Context())
 		var running atomic.Int32
@@ -214,7 +214,7 @@ func TestTheCallersOfABatchGoOnTogetherAndDoNotWaitForAFewOthers(t *testing.T) {
 func callersGoOnTogether(t *testing.T) (together bool) {
 	synctest.Test(t, func(t *testing.T) {
 		const slots, few, far = 100, 4, 80 * time.Millisecond
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(3*slots, 8)
 		held := b.hold(slots)
 		b.cluster.Net.SetShape(clustertest.Others, b.cluster.Members[0].Host, clustertest.Shape{Delay: far})
@@ -242,7 +242,7 @@ func callersGoOnTogether(t *testing.T) (together bool) {
 func TestWhoLeavesASharedBatchGivesItsItemBackAndTheOthersKeepTheirs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(16, 8)
 		b.addLatency()
 		held := b.hold(8)

@@ -59,32 +59,13 @@ func (ws *waitLines) pollInterval() time.Duration {
 	return max(pollEvery, time.Duration(len(ws.byTarget))*pollSpacing)
 }
 
-// search sends a claim, and returns its answer and the command that got that answer. Below feature level 2, a node looks at only a
-// part of a long queue and says where to continue. search then claims again from there, unless the command has the caller's own
-// idempotency key.
-func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, *boardpb.Command, error) {
-	for {
-		ans, err := l.submit(ctx, work, cmd)
-		next := cmd.GetClaimNext()
-		if err != nil || next == nil {
-			return ans, cmd, err
-		}
-		stoppedEarly := ans.result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && ans.result.Next > next.After
-		if !stoppedEarly || stringFrom(ctx, identityKey) != "" {
-			return ans, cmd, nil
-		}
-		cmd = waiting(cmd, waitOf(cmd)) // a copy with the same wait
-		cmd.GetClaimNext().After = ans.result.Next
-	}
-}
-
 // claimWithin is the path of Claim, ClaimAll and ClaimNext. It first claims without waiting, because the grant to a waiting claim
 // takes another commit to confirm. It waits only if that answer shows that waiting can help.
 func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
 	if wait > 0 && stringFrom(ctx, identityKey) != "" { // only one claim may go under the caller's key
 		return l.waitOnBoard(ctx, work, cmd, wait)
 	}
-	ans, last, err := l.search(ctx, work, cmd)
+	ans, err := l.submit(ctx, work, cmd)
 	if wait == 0 {
 		return ans, err
 	}
@@ -93,7 +74,7 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	// An answer "passes" if what is in the claim's way may go away by itself.
 	for err == nil && passes(ans.result) {
 		cause.begin(ans.result)
-		ans, err = l.waitInLine(ctx, work, cmd, last, until, ans.result.Open)
+		ans, err = l.waitInLine(ctx, work, cmd, until, ans.result.Open)
 		if err != nil || !lapsed(ans.result) {
 			break
 		}
@@ -103,21 +84,21 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 		if cmd.GetClaim() != nil {
 			cmd.GetClaim().Takeover = false
 		}
-		ans, last, err = l.search(ctx, work, cmd)
+		ans, err = l.submit(ctx, work, cmd)
 	}
 	return cause.unlessDeleted(ctx, ans), err
 }
 
-// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd. wasOpen
-// says that this search found the queue open, which means that more items may be posted.
-func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command, until time.Time, wasOpen bool) (answer, error) {
+// waitInLine waits on the board if there is room, and otherwise polls. wasOpen says that the first claim
+// found the queue open, which means that more items may be posted.
+func (l *Loop) waitInLine(ctx, work context.Context, cmd *boardpb.Command, until time.Time, wasOpen bool) (answer, error) {
 	line, leave := l.b.lines.join(cmd)
 	defer leave()
 	// maxWaitsPerPattern applies only to claims of the next item. A claim of a named key always tries to wait on the board, which
 	// keeps the order of arrival.
 	limited := cmd.GetClaimNext() != nil
 	if !limited || line.onBoard.tryTake() {
-		ans, err := l.waitOnBoard(ctx, work, last, max(time.Until(until), time.Millisecond))
+		ans, err := l.waitOnBoard(ctx, work, cmd, max(time.Until(until), time.Millisecond))
 		if limited {
 			line.onBoard.give()
 		}
@@ -147,7 +128,7 @@ func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitL
 		}
 	}
 	for {
-		ans, _, err := l.search(ctx, work, waiting(cmd, 0))
+		ans, err := l.submit(ctx, work, waiting(cmd, 0))
 		if err != nil || !passes(ans.result) {
 			return ans, err
 		}

@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -52,38 +50,6 @@ func TestReadersWaitingForAPhaseDoNotBlockWrites(t *testing.T) {
 		ok(t, "complete", res, err)
 		if readers.Wait(); completed.Load() != 1100 {
 			t.Errorf("%d readers saw the phase completed", completed.Load())
-		}
-	})
-}
-
-func atLevel1(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }
-
-func TestClaimNextSearchesALongQueueAtLevel1(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
-		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
-		concurrently(t, 100, 3*state.ClaimScan, func(i int) error {
-			_, err := l.Post(ctx, fmt.Sprint("claims/cpu-", i), []byte("1"))
-			return err
-		})
-		next := func(ctx context.Context, opts client.ClaimOptions) (*client.Lease, *boardpb.Result, error) {
-			return l.ClaimNext(ctx, "claims/gpu-*", opts)
-		}
-		if lease, res, err := next(ctx, client.ClaimOptions{}); lease != nil || err != nil || res.Next != 0 {
-			t.Errorf("without such an item: %v, %v", res, err)
-		}
-		waiter := waitFor(ctx, next, time.Minute)
-		time.Sleep(time.Second)
-		for _, key := range []string{"claims/gpu-1", "claims/gpu-2"} {
-			res, err := l.Post(ctx, key, []byte("1"))
-			ok(t, "post", res, err)
-		}
-		if got := <-waiter; got.res.GetKey() != "claims/gpu-1" {
-			t.Errorf("the claim that waited: %v, %v", got.res, got.err)
-		}
-		if _, res, err := next(ctx, client.ClaimOptions{}); res.GetKey() != "claims/gpu-2" {
-			t.Errorf("behind the other items: %v, %v", res, err)
 		}
 	})
 }

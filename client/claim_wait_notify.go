@@ -37,7 +37,7 @@ func (a *awaited) begin(inTheWay *boardpb.Result) {
 
 // unlessDeleted returns ans, unless the claim waited for a blocked item and that item was deleted meanwhile. The board may then
 // grant the bare key, as if it were a lock. unlessDeleted gives that grant back and refuses the claim. The board refuses such a
-// claim by itself only if the claim waits on the board instead of polling, and only from feature level 3 on.
+// claim by itself only if the claim waits on the board instead of polling.
 func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 	first, res := a.first.Load(), ans.result
 	key := first.GetKey()

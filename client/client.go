@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/metadata"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/network/egress"
 	"raftboard/internal/network/inprocess"
@@ -20,10 +22,6 @@ import (
 	"raftboard/internal/worker/secrets"
 	"raftboard/internal/worker/steps"
 )
-
-// featureLevel is the highest feature level whose records this client knows. Every call states it,
-// because nodes convert backups to level 1 for a caller that states none.
-const featureLevel = "7"
 
 // Config says where the nodes are and who the client is. A zero field takes its value from DefaultConfig.
 type Config struct {
@@ -65,10 +63,7 @@ type Config struct {
 	// must return quickly; they may be nil.
 	OnState func(State)
 	OnEnded func(Ended)
-	// Strict makes every outcome but ok an *Error (ErrConflict, ErrHeld, ErrNotSeen, …), so that a caller
-	// who checks only err cannot lose a write. The call still returns the Result, and the Error carries it.
-	// Set it in new programs. The comments of the methods describe outcomes as they are without it.
-	Strict bool
+	Strict  bool // has no effect
 	// OnMembers hears where the nodes are, at first and after each change. With it, the client connects within a second of
 	// Dial even if it makes no call. FindNodes is asked for such a list by Dial and when an endpoint fails, so that a program can
 	// keep the list for its next start or pass it to another process. A list without the client's ClusterID is ignored.
@@ -199,7 +194,8 @@ func newClient(cfg Config) *Client {
 	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits), sleptSince: platform.SleptSince}
 	c.uploads, c.downloads = make(turn, transfersAtOnce), make(turn, transfersAtOnce)
 	base, cancel := context.WithCancel(context.Background())
-	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
+	// The level tells a node which records this client can store in a backup.
+	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", strconv.Itoa(boardpb.MaxLevel))
 	if cfg.As != "" {
 		md.Set("raftboard-as", cfg.As)
 	}

@@ -46,10 +46,7 @@ func (c *Config) settleLogin() {
 // Called with r.mu held.
 func (r *router) noteMembers(list *wirepb.MembersResponse) {
 	r.clusterID.Store(list.ClusterId)
-	// A node that announces changes of the members can do so only over an open connection.
-	if announcesMembers(list.Members[0]) {
-		r.stayConnected()
-	}
+	r.stayConnected() // a node can announce changes of the members only over an open connection
 	sameAddresses := func(a, b *boardpb.Node) bool { return a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl }
 	if slices.EqualFunc(r.members.GetMembers(), list.Members, sameAddresses) {
 		return

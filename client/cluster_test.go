@@ -41,7 +41,7 @@ func TestAWorkersDayOnARealClusterSurvivesTheLeader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		res, err := l.Post(ctx, "claims/a", []byte(`{"path": "x"}`))
+		res, err := l.Set(ctx, "claims/a", []byte(`{"path": "x"}`), client.SetOptions{})
 		ok(t, "post", res, err)
 		lease := claim(t, ctx, l, "claims/a", 9*time.Second)
 		if string(lease.Value()) != `{"path": "x"}` || lease.Generation() != 1 || lease.Attempts() != 1 {

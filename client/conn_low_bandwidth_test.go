@@ -43,7 +43,7 @@ func (c countedConn) Write(b []byte) (int, error) {
 // countedBoard dials with the default timeouts, and counts the bytes of all connections.
 func countedBoard(t *testing.T, cluster *clustertest.Cluster, endpoints ...string) (*client.Board, *atomic.Int64) {
 	moved := new(atomic.Int64)
-	c, err := client.Dial(client.Config{Endpoints: endpoints, As: "far", Strict: true,
+	c, err := client.Dial(client.Config{Endpoints: endpoints, As: "far",
 		OnEnded: func(e client.Ended) { t.Errorf("a lease was lost: %+v", e) },
 		Dialer: func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := cluster.Dialer("far")(ctx, addr)
@@ -84,7 +84,7 @@ func TestAWorkerOnAThinLinkMovesEachByteOnceAndLosesNoLease(t *testing.T) {
 				cluster := clustertest.Start(t, clustertest.Options{})
 				near, input := dial(t, cluster, "near", cluster.Addrs()...).Board("default"), valueOf(test.size)
 				for i := range test.items {
-					res, err := near.Post(t.Context(), fmt.Sprint("claims/", i), input)
+					res, err := near.Set(t.Context(), fmt.Sprint("claims/", i), input, client.SetOptions{})
 					ok(t, "post", res, err)
 				}
 				thinLink(cluster, clustertest.Others, test.rate)
@@ -129,7 +129,7 @@ func TestAValueThatAClaimWaitedForCrossesTheLinkOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		poster, input := dial(t, cluster, "poster", cluster.Addrs()...).Board("default"), valueOf(400_000)
-		go func() { _, _ = poster.Post(t.Context(), "claims/late", input) }()
+		go func() { _, _ = poster.Set(t.Context(), "claims/late", input, client.SetOptions{}) }()
 		lease, _, err := loop.ClaimNext(t.Context(), "claims/*", client.ClaimOptions{Wait: time.Minute, Duration: 30 * time.Second})
 		if err != nil {
 			t.Fatal(err)

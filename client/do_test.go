@@ -86,7 +86,7 @@ func TestT36AnAnswerIsBelievedByIdentityAndNotByComparingValues(t *testing.T) {
 		})
 		l := openLoop(t, s.client(client.Config{}, "n1:1"), client.LoopOptions{})
 		res, err := l.Set(context.Background(), "draft", []byte(`"same"`), client.SetOptions{IfVersion: 3})
-		if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || res.Version != 4 || res.Author != "w2" {
+		if !errors.Is(err, client.ErrConflict) || res.Version != 4 || res.Author != "w2" {
 			t.Fatalf("got %v, %v; want the conflict with w2's version 4, though the bytes are equal", res, err)
 		}
 	})

@@ -3,10 +3,10 @@
 // A work queue takes four calls. [Dial] makes a client, [Board.PostAll] posts items, [Board.Work] runs a
 // function for each item on any number of machines, and [Board.Results] reads what the function returned:
 //
-//	c, err := client.Dial(client.Config{Endpoints: []string{"127.0.0.1:8970"}, As: "ann", Strict: true})
+//	c, err := client.Dial(client.Config{Endpoints: []string{"127.0.0.1:8970"}, As: "ann"})
 //	board := c.Board("default")
 //	_, err = board.PostAll(ctx, items, client.PostAllOptions{})
-//	err = board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true}, work)
+//	err = board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true}, work)
 //	for item, err := range board.Results(ctx, "claims/*", client.ReadOptions{}) { … }
 //
 // The example of the package is the whole program. The command `raftboard dev` starts a node for it.
@@ -45,11 +45,8 @@
 //
 // # Errors
 //
-// Set Config.Strict in new programs. Without it, an outcome such as a conflict is reported only in the
-// Result, and a caller who checks only err does not notice that nothing was written.
-//
-// A refusal is an [*Error] that carries the node's Result. Test it with errors.Is, for example against
-// [ErrConflict], [ErrForbidden] or [ErrStaleLease].
+// A call that has not done its job returns an [*Error], which carries the node's Result. Test it with errors.Is, for
+// example against [ErrConflict], [ErrHeld], [ErrForbidden] or [ErrStaleLease].
 //
 // The client finds the leader by itself. If an answer is lost, it repeats the call under the same identity,
 // so the call takes effect once. If time runs out, the error is [ErrUnavailable], and it also says whether

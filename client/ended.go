@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -28,9 +27,6 @@ const (
 	shownFor = time.Hour
 )
 
-// maxUntold is how many endings a board keeps for one loop at feature level 1.
-const maxUntold = 64
-
 // told takes the endings an answer carries: each is shown once, through the lease it
 // concerns if this client holds it, and through Config.OnEnded. It reports whether any was news.
 func (b *Board) told(loop string, list []*boardpb.Ended) (news bool) {
@@ -50,32 +46,14 @@ func (b *Board) told(loop string, list []*boardpb.Ended) (news bool) {
 
 // loseLeases ends the leases of this handle that a list of endings names, and returns the other endings.
 func (b *Board) loseLeases(list []*boardpb.Ended) (others []*boardpb.Ended) {
-	var losers []*Loop
 	for _, e := range list {
 		if lease := b.lease(leaseID{e.Key, e.Generation}); lease != nil {
 			lease.lose(e.Cause, e.WallMs, false)
-			losers = append(losers, lease.loop)
 		} else {
 			others = append(others, e)
 		}
 	}
-	if len(list) >= maxUntold { // the board may have left older endings out
-		for _, l := range slices.Compact(losers) {
-			l.doubtLeases()
-		}
-	}
 	return others
-}
-
-// doubtLeases has every lease of the loop confirmed by a heartbeat.
-func (l *Loop) doubtLeases() {
-	if l.manual {
-		return // the client sends nothing for it unasked
-	}
-	for _, lease := range l.Leases() {
-		lease.inDoubt.Store(true)
-	}
-	l.c.keeper.hurry(l)
 }
 
 // acknowledgeEndings tells the board that a read has shown the endings of an attached loop, so that
@@ -87,7 +65,7 @@ func (b *Board) acknowledgeEndings(ctx context.Context, l *Loop) {
 	ctx, cancel := context.WithTimeout(ctx, firstTry)
 	defer cancel()
 	op := &boardpb.LoopKeepalive{Acknowledge: true}
-	// If this fails, as it does at feature level 1, the endings are only shown once more.
+	// If this fails, the endings are only shown once more.
 	_, _ = b.submit(ctx, &boardpb.Command{Loop: l.id, Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}})
 }
 

@@ -22,12 +22,13 @@ import (
 
 // Error is a refusal, or the news that a call got no answer. Result is what the server
 // said (or what this client says in its place): the code, and with it what the caller
-// needs to act. Outcomes (conflict, held, done, …) are an Error under Config.Strict, and otherwise values.
+// needs to act. An outcome other than ok (conflict, held, done, …) is an Error too.
 type Error struct {
 	Result *boardpb.Result
 	cause  error // a context's end or a connection's failure, when there is one
 
-	failures error // what each endpoint last failed by, if none answered
+	failures   error   // what each endpoint last failed by, if none answered
+	boardsHint *string // the hint with which the board refused a write; see advice
 }
 
 // Error gives message and hint; nothing should ever compare this text.
@@ -42,9 +43,9 @@ func (e *Error) Error() string {
 		b.WriteString(": ")
 		b.WriteString(e.Result.Message)
 	}
-	if e.Result.Hint != "" {
+	if advice := e.advice(); advice != "" {
 		b.WriteString(" (")
-		b.WriteString(e.Result.Hint)
+		b.WriteString(advice)
 		b.WriteString(")")
 	}
 	return b.String()
@@ -171,10 +172,10 @@ type lostError string
 func (e lostError) Error() string { return string(e) }
 func (lostError) Unwrap() error   { return ErrLost }
 
-// refusal turns a Result into what a caller gets: outcomes stay values.
+// refusal turns a Result with a code into an error. Outcomes are left to settled.
 func refusal(res *boardpb.Result) (*boardpb.Result, error) {
 	if res.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
-		return nil, &Error{Result: res}
+		return nil, &Error{Result: res, boardsHint: new(res.Hint)}
 	}
 	return res, nil
 }

@@ -19,7 +19,7 @@ func Example() {
 	endpoint, stop := startDevNode() // or run `raftboard dev`, and use "127.0.0.1:8970"
 	defer stop()
 
-	c, err := client.Dial(client.Config{Endpoints: []string{endpoint}, As: "ann", Strict: true})
+	c, err := client.Dial(client.Config{Endpoints: []string{endpoint}, As: "ann"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	opts := client.WorkOptions{Pattern: "claims/*", Concurrency: 2, MaxAttempts: 3, UntilEmpty: true, Strict: true}
+	opts := client.WorkOptions{Pattern: "claims/*", Concurrency: 2, MaxAttempts: 3, UntilEmpty: true}
 	err = board.Work(ctx, opts, func(ctx context.Context, item *client.Lease) (client.Done, error) {
 		input, err := item.Input(ctx)
 		return client.Done{Result: bytes.ToUpper(input)}, err
@@ -67,7 +67,6 @@ func ExampleDial_token() {
 		Endpoints: []string{"n1:8970", "n2:8970", "n3:8970"},
 		TLS:       authority.Fresh(""),
 		TokenFile: "worker.token",
-		Strict:    true,
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -95,7 +94,7 @@ func ExampleBoard_PostAll() {
 		fmt.Println(posted.New, "new,", posted.Existing, "existing")
 	}
 
-	err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true},
+	err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true},
 		func(_ context.Context, item *client.Lease) (client.Done, error) {
 			fmt.Println(item.Key())
 			return client.Done{}, nil
@@ -122,7 +121,6 @@ func ExampleBoard_Work() {
 	}
 
 	opts := client.WorkOptions{
-		Strict:  true,
 		Pattern: "claims/*", MaxAttempts: 3, RetryAfter: 10 * time.Millisecond, UntilEmpty: true,
 		OnItem: func(a client.Attempt) { fmt.Println(a.Key, "attempt", a.Number, a.Outcome) },
 	}
@@ -185,7 +183,7 @@ func finishOneItem(ctx context.Context, board *client.Board) {
 	sum := func(context.Context, *client.Lease) (client.Done, error) {
 		return client.Done{Result: []byte(`3`)}, nil
 	}
-	if err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true}, sum); err != nil {
+	if err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true}, sum); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -199,7 +197,7 @@ func ExampleBoard_Enqueue() {
 		log.Fatal(err)
 	}
 
-	err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true},
+	err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true},
 		func(ctx context.Context, item *client.Lease) (_ client.Done, err error) {
 			fmt.Println(item.Key())
 			if item.Key() == "claims/index" {

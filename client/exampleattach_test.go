@@ -28,7 +28,7 @@ func ExampleBoard_Upload() {
 		log.Fatal(err)
 	}
 
-	opts := client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true, FinishesKept: true}
+	opts := client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, FinishesKept: true}
 	err = board.Work(ctx, opts, func(ctx context.Context, item *client.Lease) (done client.Done, err error) {
 		if done, found, err := item.UploadKept(ctx, client.KeepOptions{}); found {
 			return done, err // an earlier attempt did the work, and could not store its files

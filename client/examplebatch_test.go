@@ -33,7 +33,6 @@ func ExampleBoard_WorkBatch() {
 	}
 
 	opts := client.WorkOptions{
-		Strict:  true,
 		Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true,
 		OnItem: func(a client.Attempt) { fmt.Println(a.Key, a.Outcome) },
 	}

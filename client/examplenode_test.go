@@ -41,7 +41,7 @@ func startDevNode() (endpoint string, stop func()) {
 // newBoard gives an example the empty default board of a node of its own.
 func newBoard() (board *client.Board, cleanUp func()) {
 	endpoint, stop := startDevNode()
-	c, err := client.Dial(client.Config{Endpoints: []string{endpoint}, As: "ann", Strict: true, Timeout: time.Minute, NoLeader: time.Minute})
+	c, err := client.Dial(client.Config{Endpoints: []string{endpoint}, As: "ann", Timeout: time.Minute, NoLeader: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func ExampleBoard_Cancel() {
 		log.Fatal(err)
 	}
 	work := func() {
-		err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true},
+		err := board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true},
 			func(_ context.Context, item *client.Lease) (client.Done, error) {
 				fmt.Printf("%s %q\n", item.Key(), item.Retried().GetNote())
 				return client.Done{}, nil
@@ -69,7 +69,6 @@ func ExampleRetryAfter() {
 
 	calls := 0
 	opts := client.WorkOptions{
-		Strict:  true,
 		Pattern: "claims/*", MaxAttempts: 1, TimeLimit: time.Minute, UntilEmpty: true,
 		OnItem: func(a client.Attempt) { fmt.Println(a.Key, "attempt", a.Number, a.Outcome) },
 	}

@@ -73,7 +73,6 @@ func (b *Board) Export(ctx context.Context, w io.Writer) (Exported, error) {
 }
 
 // ExportStale is Export without a majority. It writes what one node has, which may lack acknowledged writes.
-// A node whose binary lacks feature level 3 still needs a majority.
 func (b *Board) ExportStale(ctx context.Context, w io.Writer) (Exported, error) {
 	return b.exportAnywhere(ctx, w, true)
 }
@@ -82,9 +81,6 @@ func (b *Board) exportAnywhere(ctx context.Context, w io.Writer, stale bool) (Ex
 	x := &exportWriter{w: bufio.NewWriterSize(w, 64<<10), sum: sha256.New()}
 	err := b.c.backUp(ctx, func(_ context.Context, ep *endpoint) (bool, error) {
 		err := b.export(ctx, ep, x, stale)
-		if stale && !x.begun && featureStaleExport.missingIn(err) {
-			err = b.export(ctx, ep, x, false)
-		}
 		return x.begun, err
 	})
 	return x.head, errors.Join(err, x.failed)

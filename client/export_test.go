@@ -14,7 +14,6 @@ const (
 	WindowSize       = windowSize
 	MaxLeases        = maxLeases
 	LoopsPerCommand  = loopsPerCommand
-	MaxUntold        = maxUntold
 	MaxReason        = maxReason
 	MaxSelectedKeys  = maxSelectedKeys
 	MaxAfterPatterns = maxAfterPatterns
@@ -61,3 +60,6 @@ func (l *Lease) Shared() bool { return l.grantSeq == 0 }
 
 // ForgetItemSizes makes the next large items come as a surprise.
 func (b *Board) ForgetItemSizes() { b.c.claims.expected.Store(0) }
+
+// SendOneByOne makes the handle do without work batches, as it does when the board is short of idempotency keys.
+func (b *Board) SendOneByOne() { b.keysShort.note() }

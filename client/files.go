@@ -11,7 +11,7 @@ type FileOptions struct {
 	Fence *boardpb.LeaseRef // only while this lease of the caller lives
 
 	// IfVersion refuses CreateFile, InsertIntoFile and DeleteFile as not_seen unless the file has this version.
-	// 0 is no file. The cluster must be at feature level 3.
+	// 0 is no file.
 	IfVersion *uint64
 }
 

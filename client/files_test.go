@@ -38,8 +38,8 @@ func addLine(ctx context.Context, l *client.Loop, line string) error {
 		if err != nil {
 			return err
 		}
-		res, err = l.CreateFile(ctx, sharedList, string(res.Value)+line+"\n", client.FileOptions{})
-		if err != nil || res.Outcome == boardpb.Outcome_OUTCOME_OK {
+		_, err = l.CreateFile(ctx, sharedList, string(res.Value)+line+"\n", client.FileOptions{})
+		if !errors.Is(err, client.ErrNotSeen) {
 			return err
 		}
 	}

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
@@ -71,9 +69,6 @@ const viewBytes = 24_000
 
 func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, error) {
 	r, err := box.w.viewFile(ctx, &boardpb.FileView{Path: in.Path, ViewRange: in.ViewRange, MaxBytes: viewBytes})
-	if featureFileViewLimit.missingIn(err) {
-		r, err = box.w.ViewFile(ctx, in.Path, in.ViewRange...)
-	}
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
 	if refused, is := errors.AsType[*Error](err); is && refusesRangeOfDirectory(refused.Result, in.ViewRange) {
 		return box.w.ViewFile(WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), in.Path)
@@ -84,24 +79,6 @@ func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, 
 // refusesRangeOfDirectory rules out the other refusals of a range: it is malformed, or Got is a line beyond the end of a file.
 func refusesRangeOfDirectory(r *boardpb.Result, lines []int64) bool {
 	return r.Field == "view_range" && r.Got == 0 && len(lines) == 2 && lines[0] >= 1 && (lines[1] == -1 || lines[1] >= lines[0])
-}
-
-// atExpectedVersion makes a write depend on the version that the model names. An older cluster cannot compare
-// and write in one step, so there the write follows a view that counts for no loop.
-func atExpectedVersion(ctx context.Context, box toolbox, in fileInput, write func(FileOptions) (*boardpb.Result, error)) (*Observation, error) {
-	r, err := write(FileOptions{IfVersion: in.ExpectedVersion})
-	if in.ExpectedVersion == nil || !featureFileVersionCheck.missingIn(err) {
-		return ofFile(r, err)
-	}
-	now, err := box.b.ViewFile(WithIdempotencyKey(ctx, ""), in.Path)
-	switch {
-	case err != nil && (*in.ExpectedVersion > 0 || !errors.Is(err, ErrNotFound)):
-		return nil, err
-	case now.GetVersion() != *in.ExpectedVersion:
-		return nil, &Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_SEEN, Field: "if_version", Key: now.Key, Version: now.Version,
-			Message: fmt.Sprintf("it is at version %d, and you named %d", now.Version, *in.ExpectedVersion)}}
-	}
-	return ofFile(write(FileOptions{}))
 }
 
 // afterFence adds a line to the answer of a view, whose status line stays the last one.
@@ -126,9 +103,7 @@ func viewVersion(ctx context.Context, box toolbox, in fileInput) (*Observation, 
 }
 
 func memCreate(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
-	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
-		return box.w.CreateFile(ctx, in.Path, in.FileText, opts)
-	})
+	return ofFile(box.w.CreateFile(ctx, in.Path, in.FileText, FileOptions{IfVersion: in.ExpectedVersion}))
 }
 
 func memStrReplace(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
@@ -136,9 +111,7 @@ func memStrReplace(ctx context.Context, box toolbox, in fileInput) (*Observation
 }
 
 func memInsert(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
-	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
-		return box.w.InsertIntoFile(ctx, in.Path, in.InsertLine, in.InsertText, opts)
-	})
+	return ofFile(box.w.InsertIntoFile(ctx, in.Path, in.InsertLine, in.InsertText, FileOptions{IfVersion: in.ExpectedVersion}))
 }
 
 func memAppend(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
@@ -146,9 +119,7 @@ func memAppend(ctx context.Context, box toolbox, in fileInput) (*Observation, er
 }
 
 func memDelete(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
-	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
-		return box.w.DeleteFile(ctx, in.Path, opts)
-	})
+	return ofFile(box.w.DeleteFile(ctx, in.Path, FileOptions{IfVersion: in.ExpectedVersion}))
 }
 
 func memRename(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
@@ -172,27 +143,15 @@ func memWait(ctx context.Context, box toolbox, in waitInput) (*Observation, erro
 	if in.Path != "" {
 		op.Watch = append(op.Watch, in.Path)
 	}
-	wait := func(resume bool) (*boardpb.Result, error) {
-		sent := proto.CloneOf(op)
-		sent.Resume = resume
-		return box.w.Do(ctx, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: sent}})
-	}
 	// The board knows which files a loop has viewed. For the rest, it must go on from the last wait.
-	resume := slices.ContainsFunc(op.Watch, func(watched string) bool { return strings.Contains(watched, ":") })
-	r, err := wait(resume)
-	if resume && featureResumeFileWait.missingIn(err) {
-		r, err = wait(false)
-	}
-	return ofFile(r, err)
+	op.Resume = slices.ContainsFunc(op.Watch, func(watched string) bool { return strings.Contains(watched, ":") })
+	return ofFile(box.w.Do(ctx, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
 }
 
 // ofFile passes on the board's own words, and leaves it to use to word what was not done.
 func ofFile(r *boardpb.Result, err error) (*Observation, error) {
 	if err != nil {
 		return nil, err
-	}
-	if r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-		return nil, &Error{Result: r}
 	}
 	return &Observation{Outcome: "ok", Text: r.GetFile().GetText(), Ref: r.GetKey(), Version: r.GetVersion()}, nil
 }

@@ -21,7 +21,7 @@ func TestAForkGoesOnByItselfAcrossALeaderChange(t *testing.T) {
 		w := dial(t, cluster, "w1", cluster.Addrs()...)
 		src := w.Board("default")
 		l := openLoop(t, w, client.LoopOptions{})
-		res, err := l.Post(ctx, "claims/a", []byte(`"work"`))
+		res, err := l.Set(ctx, "claims/a", []byte(`"work"`), client.SetOptions{})
 		ok(t, "post", res, err)
 		at := res.Rev
 		lease := claim(t, ctx, l, "claims/a", time.Minute)

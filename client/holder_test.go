@@ -20,7 +20,7 @@ func TestT17AWorkersStopOnARealClusterLetsNobodyElseInBeforeTheItemIsDone(t *tes
 		ctx := background(t)
 		w1, w2 := dial(t, cluster, "w1", cluster.Addrs()...), dial(t, cluster, "w2", cluster.Addrs()...)
 		for _, key := range []string{"claims/a", "claims/b"} {
-			res, err := w2.Board("default").Post(ctx, key, []byte(`1`))
+			res, err := w2.Board("default").Set(ctx, key, []byte(`1`), client.SetOptions{})
 			ok(t, "post", res, err)
 		}
 		stop, cancel := context.WithCancel(ctx)
@@ -46,7 +46,7 @@ func TestT17AWorkersStopOnARealClusterLetsNobodyElseInBeforeTheItemIsDone(t *tes
 		l2 := openLoop(t, w2, client.LoopOptions{})
 		for range 11 { // w2 tries every second while the work goes on
 			_, res, err := l2.Claim(ctx, key, client.ClaimOptions{})
-			if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_HELD || res.Holder != "w1" {
+			if !errors.Is(err, client.ErrHeld) || res.Holder != "w1" {
 				t.Errorf("w2's claim: %v, %v; want held by w1", res, err)
 			}
 			time.Sleep(time.Second)
@@ -54,7 +54,7 @@ func TestT17AWorkersStopOnARealClusterLetsNobodyElseInBeforeTheItemIsDone(t *tes
 		if err := <-finished; err != nil {
 			t.Errorf("Work: %v", err)
 		}
-		if _, res, err := l2.Claim(ctx, key, client.ClaimOptions{}); err != nil || res.Outcome != boardpb.Outcome_OUTCOME_DONE {
+		if _, res, err := l2.Claim(ctx, key, client.ClaimOptions{}); !errors.Is(err, client.ErrDone) {
 			t.Errorf("w2's claim afterwards: %v, %v; want done", res, err)
 		}
 		if len(started) != 0 {

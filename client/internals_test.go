@@ -95,38 +95,36 @@ func TestARefusedCertificateLeadsToTheAuthorityOfTheCluster(t *testing.T) {
 
 func TestABatchGivesEachItemItsOwnOutcome(t *testing.T) {
 	t.Parallel()
-	for level, commands := range map[uint32]int{2: 1 + 6 + 5, 3: 2} { // at level 2: the refused batch, the claims and the endings
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postMany(5, 8)
-			loop := b.loop()
-			l := b.claimBatch(t.Context(), loop, 8, 5)
-			attempts, err := loop.FinishBatch(t.Context(), []client.ItemResult{
-				{Lease: l[4], Done: client.Done{Result: []byte(`4`)}},
-				{Lease: l[0], Err: errors.New("no such file")},
-				{Lease: l[1], Err: client.Permanent(errors.New("not a picture"))},
-				{Lease: l[2], Err: client.ErrStopWork},
-				{Lease: l[3]},
-			})
-			if got := outcomesOf(attempts); err != nil || got != "done, failed, parked, given back, done" || loop.Commands() != commands {
-				t.Errorf("level %d: got %s and %v in %d commands, want %d", level, got, err, loop.Commands(), commands)
-			}
-			b.wantItem(jobKey(0), itemDelayed, 1, 1)
-			b.wantItem(jobKey(1), itemParked, 1, 1)
-			b.wantItem(jobKey(2), itemReady, 1, 0)
-			b.wantItem(jobKey(4), itemDone, 1, 1)
-			if len(loop.Leases()) > 0 {
-				t.Error("the loop still renews a lease")
-			}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		b.postMany(5, 8)
+		loop := b.loop()
+		l := b.claimBatch(t.Context(), loop, 8, 5)
+		attempts, err := loop.FinishBatch(t.Context(), []client.ItemResult{
+			{Lease: l[4], Done: client.Done{Result: []byte(`4`)}},
+			{Lease: l[0], Err: errors.New("no such file")},
+			{Lease: l[1], Err: client.Permanent(errors.New("not a picture"))},
+			{Lease: l[2], Err: client.ErrStopWork},
+			{Lease: l[3]},
 		})
-	}
+		if got := outcomesOf(attempts); err != nil || got != "done, failed, parked, given back, done" || loop.Commands() != 2 {
+			t.Errorf("got %s and %v in %d commands, want 2", got, err, loop.Commands())
+		}
+		b.wantItem(jobKey(0), itemDelayed, 1, 1)
+		b.wantItem(jobKey(1), itemParked, 1, 1)
+		b.wantItem(jobKey(2), itemReady, 1, 0)
+		b.wantItem(jobKey(4), itemDone, 1, 1)
+		if len(loop.Leases()) > 0 {
+			t.Error("the loop still renews a lease")
+		}
+	})
 }
 
 func TestABatchThatIsTooLargeForOneCommandIsSplit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ items, size, commands int }{{300, 8, 2 + 2}, {5, 400 << 10, 2 + 3}} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+			b := newJobBoard(t, 1, jobSettings(0, 0))
 			b.postMany(c.items, c.size)
 			loop := b.loop()
 			leases := b.claimBatch(t.Context(), loop, c.items, c.items)
@@ -146,7 +144,7 @@ func TestABatchThatIsTooLargeForOneCommandIsSplit(t *testing.T) {
 func TestMoreLoopsThanOneReadTakesAllHearOfACancel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		leases := make([]*client.Lease, client.LoopsPerCommand+10)
 		b.postAll(jobItems(len(leases))...)
 		for i := range leases {

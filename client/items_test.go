@@ -3,6 +3,7 @@
 package client_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +25,7 @@ func TestT16AnItemThatLapsedThreeTimesIsParkedAcrossALeaderChangeAndNotDropped(t
 		ok(t, "create", res, err)
 		b := orc.Board("jobs")
 		const value = `{"kind":"unheard-of"}`
-		res, err = b.Post(ctx, "jobs/p", []byte(value))
+		res, err = b.Set(ctx, "jobs/p", []byte(value), client.SetOptions{})
 		ok(t, "post", res, err)
 		told, err := b.Watch(ctx, client.WatchOptions{Patterns: []string{"jobs/*"}, To: "role:orchestrator"})
 		if err != nil {
@@ -45,10 +46,10 @@ func TestT16AnItemThatLapsedThreeTimesIsParkedAcrossALeaderChangeAndNotDropped(t
 			time.Sleep(30 * time.Second) // two seconds, an election and its grace
 		}
 		lease, res, err := l.ClaimNext(ctx, "jobs/*", client.ClaimOptions{})
-		if lease != nil || err != nil || res.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || res.Counts.GetParked() != 1 {
+		if lease != nil || !errors.Is(err, client.ErrTimeout) || res.Counts.GetParked() != 1 {
 			t.Errorf("claim_next: %v, %v, %v; want timeout with one parked", lease, res, err)
 		}
-		if _, res, err := l.Claim(ctx, "jobs/p", client.ClaimOptions{}); err != nil || res.Outcome != boardpb.Outcome_OUTCOME_NOT_READY || res.Reason == "" {
+		if _, res, err := l.Claim(ctx, "jobs/p", client.ClaimOptions{}); !errors.Is(err, client.ErrNotReady) || res.Reason == "" {
 			t.Errorf("claim: %v, %v; want not_ready with a reason", res, err)
 		}
 		got, _, err := b.Get(ctx, "jobs/p", client.ReadOptions{})
@@ -63,8 +64,8 @@ func TestT16AnItemThatLapsedThreeTimesIsParkedAcrossALeaderChangeAndNotDropped(t
 		if err != nil || m.Event.GetKind() != boardpb.Kind_KIND_PARK || m.Event.Generation != 3 {
 			t.Errorf("the orchestrator is told %v, %v; want park of generation 3", m, err)
 		}
-		res, err = b.Unpark(ctx, "jobs/p")
-		ok(t, "unpark", res, err)
+		_, err = b.Retry(ctx, client.Selection{Keys: []string{"jobs/p"}}, client.RetryOptions{})
+		mustWork(t, err)
 		if again := claim(t, ctx, l, "jobs/p", 2*time.Second); again.Generation() != 4 || again.Attempts() != 1 {
 			t.Errorf("granted generation %d as attempt %d, want 4 and 1", again.Generation(), again.Attempts())
 		}
@@ -78,7 +79,7 @@ func TestT05WhatIsHeldIsNeverOfferedThroughALeaderChange(t *testing.T) {
 		ctx := background(t)
 		w1, w2 := dial(t, cluster, "w1", cluster.Addrs()...), dial(t, cluster, "w2", cluster.Addrs()...)
 		l1, l2 := openLoop(t, w1, client.LoopOptions{}), openLoop(t, w2, client.LoopOptions{})
-		res, err := l1.Post(ctx, "claims/h1", []byte(`1`))
+		res, err := l1.Set(ctx, "claims/h1", []byte(`1`), client.SetOptions{})
 		ok(t, "post", res, err)
 		claim(t, ctx, l1, "claims/h1", 10*time.Second)
 		b := w2.Board("default")
@@ -86,7 +87,7 @@ func TestT05WhatIsHeldIsNeverOfferedThroughALeaderChange(t *testing.T) {
 			if second == 40 {
 				cluster.Kill(cluster.Leader())
 			}
-			if lease, res, err := l2.ClaimNext(ctx, "claims/h*", client.ClaimOptions{}); lease != nil || err != nil ||
+			if lease, res, err := l2.ClaimNext(ctx, "claims/h*", client.ClaimOptions{}); lease != nil || !errors.Is(err, client.ErrTimeout) ||
 				res.Counts.GetHeld() != 1 || res.Counts.GetReady() != 0 {
 				t.Fatalf("second %d: claim_next: %v, %v", second, res, err)
 			}
@@ -116,7 +117,7 @@ func TestSeveralKeysAreClaimedAllOrNoneAndKeptAliveThroughALeaderChange(t *testi
 		ctx := background(t)
 		w1, w2 := dial(t, cluster, "w1", cluster.Addrs()...), dial(t, cluster, "w2", cluster.Addrs()...)
 		l1, l2 := openLoop(t, w1, client.LoopOptions{}), openLoop(t, w2, client.LoopOptions{})
-		res, err := l1.Post(ctx, "claims/a", []byte(`1`))
+		res, err := l1.Set(ctx, "claims/a", []byte(`1`), client.SetOptions{})
 		ok(t, "post", res, err)
 		leases, res, err := l1.ClaimAll(ctx, []string{"claims/a", "claims/b"}, client.ClaimOptions{Duration: 5 * time.Second})
 		ok(t, "claim", res, err)
@@ -126,7 +127,7 @@ func TestSeveralKeysAreClaimedAllOrNoneAndKeptAliveThroughALeaderChange(t *testi
 		cluster.Kill(cluster.Leader())
 		time.Sleep(30 * time.Second)
 		none, res, err := l2.ClaimAll(ctx, []string{"claims/c", "claims/b", "claims/a"}, client.ClaimOptions{})
-		if none != nil || err != nil || res.Outcome != boardpb.Outcome_OUTCOME_HELD || res.Key != "claims/b" || len(res.InTheWay) != 2 {
+		if none != nil || !errors.Is(err, client.ErrHeld) || res.Key != "claims/b" || len(res.InTheWay) != 2 {
 			t.Errorf("the other's claim: %v, %v, %v; want held, naming both", none, res, err)
 		}
 		for _, lease := range leases {

@@ -312,5 +312,5 @@ func (r renewal) acknowledged(sentAt time.Time) {
 func (l *Lease) coveredBy(floor uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.explicit && !l.inDoubt.Load() && (l.grantSeq == 0 || l.grantSeq < floor)
+	return !l.explicit && (l.grantSeq == 0 || l.grantSeq < floor)
 }

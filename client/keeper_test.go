@@ -89,7 +89,7 @@ func TestALeaseClaimedInATransactionIsKeptWhileItsContextLives(t *testing.T) {
 
 		res, err = l.Txn(ctx, []*boardpb.Guard{{Test: &boardpb.Guard_Absent{Absent: "draft"}}},
 			[]*boardpb.TxnOp{{Op: &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: "draft", IfVersion: 1}}}})
-		if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || res.GetFailedGuard() != 0 || res.FailedGuard == nil {
+		if !errors.Is(err, client.ErrConflict) || res.GetFailedGuard() != 0 || res.FailedGuard == nil {
 			t.Errorf("a failing guard: %v, %v; want the conflict as a value, with its index", res, err)
 		}
 	})
@@ -156,7 +156,7 @@ func TestALeaseIsReleasedOrFailedAndThenNotRenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, key := range []string{"claims/a", "claims/b"} {
-			res, err := l.Post(ctx, key, []byte(`1`))
+			res, err := l.Set(ctx, key, []byte(`1`), client.SetOptions{})
 			ok(t, "post", res, err)
 		}
 		next := func() *client.Lease {
@@ -178,7 +178,7 @@ func TestALeaseIsReleasedOrFailedAndThenNotRenewed(t *testing.T) {
 		}
 		if got := next(); got.Key() != "claims/b" {
 			t.Errorf("the failed item was not put behind: got %s", got.Key())
-		} else if res, err = got.Release(ctx); err != nil {
+		} else if res, err = got.GiveBack(ctx); err != nil {
 			t.Errorf("release: %v", err)
 		}
 		time.Sleep(15 * time.Second) // past the grace of the first leadership, which holds deadlines up

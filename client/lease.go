@@ -32,7 +32,6 @@ type Lease struct {
 	version     uint64
 	work        context.Context // that the claim was made with
 	watch       *workWatch      // nil if work cannot end
-	inDoubt     atomic.Bool     // it may have ended without the board saying so
 	keepsOutput atomic.Bool     // this machine has output of the job that could not be stored
 	lastTry     atomic.Bool     // it has reached the attempt limit of the worker that claimed it
 	grantedAt   time.Time
@@ -45,14 +44,12 @@ type Lease struct {
 	restOfBatch atomic.Pointer[[]*Lease]   // of the first lease of a batch, until they share its log
 	finishing   atomic.Bool                // Finish or FinishBatch is at work, and flushes the log afterwards
 
-	steps      atomic.Pointer[steps.Memory] // nil until it is needed
-	repeatTold atomic.Bool                  // the board has heard of a step's name that was used again
+	steps atomic.Pointer[steps.Memory] // nil until it is needed
 
 	posts posts.Counter
 
 	stepsInPlay atomic.Int64 // the steps that run now, and those that were skipped
 	hasOutputs  atomic.Bool  // the job has uploaded files for its result
-	inLock      atomic.Bool  // it has been a part of a Lock
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -208,19 +205,9 @@ func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duratio
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
-// Release gives the item back, and the attempt counts. WorkOptions.MaxAttempts does not park the item for it.
-//
-// Deprecated: Use [Lease.GiveBack], which does not use up an attempt, or [Lease.Fail] if the attempt should count.
-func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: l.id.key, Generation: l.id.generation, IgnoreClaimLimit: l.lastTry.Load()}
-	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-}
-
 // LetGo stops renewing the lease: it runs out within its duration. Nothing is sent
 // before it returns. This is what happens when the context of the work ends; GiveBack,
 // which frees the item at once, is for work that has really stopped.
-//
-// Deprecated: Use [Lease.GiveBack] to free the item at once, or cancel the context of the claim to let the lease run out.
 func (l *Lease) LetGo() {
 	if !l.finish() {
 		return
@@ -236,7 +223,7 @@ func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resul
 	if err != nil {
 		return nil, err
 	}
-	return l.loop.c.strict(l.written(ans))
+	return settled(l.written(ans))
 }
 
 // written applies the answer to a command under this lease.
@@ -261,8 +248,8 @@ func (l *Lease) close(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resul
 	if err != nil {
 		return nil, err
 	}
-	res, err := l.loop.c.strict(l.written(ans))
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
+	res, err := settled(l.written(ans))
+	if err == nil {
 		l.finish()
 	}
 	l.loop.flushLogs(ctx, l)

@@ -25,7 +25,7 @@ func withAttachedJob(t *testing.T, test func(t *testing.T, b *jobBoard)) {
 	synctest.Test(t, func(t *testing.T) {
 		settings := jobSettings(0, 0)
 		settings.MaxItemAttachmentBytes, settings.MaxBoardAttachmentBytes = new(uint64(100)), new(uint64(150))
-		b := newJobBoard(t, 1, 4, settings)
+		b := newJobBoard(t, 1, settings)
 		b.enqueue(&boardpb.Item{Key: "jobs/a", Attachments: uploaded(t, b.Board, "in.txt", []byte("input"), client.TransferOptions{})})
 		test(t, b)
 	})

@@ -12,7 +12,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
 )
 
 // cancel withdraws one item through a client of its own, so that the holder's client hears nothing of it.
@@ -57,7 +56,7 @@ func endsWithin(t *testing.T, lease *client.Lease, d time.Duration) error {
 func TestALongLeaseEndsWithinTwoSecondsOfACancelOrAForcedRelease(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 3, jobSettings(0, 0))
 		loop := b.loopWith(client.LoopOptions{TTL: time.Hour})
 		hold := func(key string) *client.Lease {
 			b.enqueue(&boardpb.Item{Key: key})
@@ -83,7 +82,7 @@ func TestALongLeaseEndsWithinTwoSecondsOfACancelOrAForcedRelease(t *testing.T) {
 	})
 }
 
-func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoopsAndRarelyFromOldNodes(t *testing.T) {
+func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
@@ -116,23 +115,13 @@ func TestEndingsAreReadOnlyForLongLeasesOfRenewedLoopsAndRarelyFromOldNodes(t *t
 		if n := readsIn(10500 * time.Millisecond); n != 10 {
 			t.Errorf("%d reads in 10 s for two loops", n)
 		}
-		node.play(func(c *call) *wirepb.SessionResponse {
-			if c.read == nil {
-				return c.routine()
-			}
-			return c.readAnswer(&wirepb.ReadResponse{Failure: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "query",
-				Message: "no query this server knows"}})
-		})
-		if n := readsIn(90 * time.Second); n != 2 || len(s.told()) > 0 {
-			t.Errorf("%d reads in 90 s from an old node, and the endings %v", n, s.told())
-		}
 	})
 }
 
 func TestWorkReportsACancelledItemWhateverItsFunctionReturns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/deaf", "jobs/early-failure", "jobs/early-result", "jobs/listens", "jobs/postpones", "jobs/rest")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/deaf", "jobs/early-failure", "jobs/early-result", "jobs/listens", "jobs/postpones", "jobs/rest")
 		var last client.WorkProgress
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1, OnProgress: func(p client.WorkProgress) { last = p },
 			OnError: func(err error) { t.Errorf("the worker reported %v", err) }}
@@ -163,7 +152,7 @@ func TestWorkReportsACancelledItemWhateverItsFunctionReturns(t *testing.T) {
 func TestACancelAndACompletionHaveOneWinnerAcrossALeaderChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 3, jobSettings(0, 0))
 		items, loop, lead := jobItems(40), b.loopWith(client.LoopOptions{TTL: time.Hour}), b.lead()
 		b.postAll(items...)
 		wins := map[client.AttemptOutcome]int{}
@@ -201,7 +190,7 @@ func TestACancelAndACompletionHaveOneWinnerAcrossALeaderChange(t *testing.T) {
 func TestAModelIsToldWhyItCannotWorkOnAnItem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/cancelled", "jobs/paused")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/cancelled", "jobs/paused")
 		b.enqueue(&boardpb.Item{Key: "jobs/assigned", Assignee: "bob"})
 		b.rule(&boardpb.QueueSet{Pattern: "jobs/p*", Paused: new(true)})
 		loop := b.loop()
@@ -213,7 +202,7 @@ func TestAModelIsToldWhyItCannotWorkOnAnItem(t *testing.T) {
 		}
 		for key, advice := range map[string]string{"jobs/cancelled": "do no more work", "jobs/paused": "ends the pause", "jobs/assigned": "Leave it to"} {
 			_, res, err := loop.Claim(t.Context(), key, client.ClaimOptions{})
-			if text := b.ToolRefusal(t.Context(), "take", res).Text; err != nil || !strings.Contains(text, advice) || strings.Contains(text, "bb_claim") {
+			if text := b.ToolRefusal(t.Context(), "take", res).Text; err == nil || !strings.Contains(text, advice) || strings.Contains(text, "bb_claim") {
 				t.Errorf("%s: %s, %v", key, text, err)
 			}
 		}

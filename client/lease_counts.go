@@ -30,7 +30,7 @@ func (l *Lease) Add(name string, amount float64) error {
 }
 
 // Add is [Lease.Add] for an attached loop, whose lease another process renews. In such a loop, Add makes a commit of its own and
-// waits for it, which needs feature level 6.
+// waits for it.
 func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, amount float64) error {
 	if held := l.Held(lease.GetKey(), lease.GetGeneration()); held != nil {
 		return held.Add(name, amount)
@@ -40,7 +40,7 @@ func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, am
 	}
 	op := &boardpb.AddCounts{Key: lease.GetKey(), Generation: lease.GetGeneration(), Counts: []*boardpb.Count{{Name: name, Value: amount}}}
 	// The command is sent outside the loop, because the loop may have ended.
-	_, err := requireOK(l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}}))
+	_, err := l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})
 	return err
 }
 
@@ -80,7 +80,7 @@ func badCounts(hint, format string, args ...any) error {
 }
 
 func refusalOfReport(log *joblog.Log) error {
-	if refused := log.Refusal(); refused != nil && !featureReports.refusedIn(refused) {
+	if refused := log.Refusal(); refused != nil {
 		return &Error{Result: refused}
 	}
 	return nil

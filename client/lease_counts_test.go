@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -27,33 +26,31 @@ func (b *jobBoard) wantSum(key string, want float64) {
 
 func TestAStoredStepHasItsCostAndAResumeDoesNotPayAgain(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{state.Level5, state.Level6} {
-		synctest.Test(t, func(t *testing.T) {
-			b, paid := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a"), 0.0
-			var ran []string
-			b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, stepsOf(&ran, func(l *client.Lease, name string) (string, error) {
-				if paid > 0 { // no regular report is due yet
-					b.wantSum("jobs/a", paid)
-				}
-				var calls sync.WaitGroup
-				for range 10 {
-					paid += 0.5
-					calls.Go(func() { b.wantError(l.Add("usd", 0.5), nil) })
-				}
-				if calls.Wait(); name == "b" && l.Generation() == 1 {
-					return "", errors.New("the answer was useless")
-				}
-				return "1", nil
-			}, "a", "b", "c"), "jobs/a 1 failed", "jobs/a 2 done"), nil)
-			b.wantSum("jobs/a", 20)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b, paid := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), 0.0
+		var ran []string
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, stepsOf(&ran, func(l *client.Lease, name string) (string, error) {
+			if paid > 0 { // no regular report is due yet
+				b.wantSum("jobs/a", paid)
+			}
+			var calls sync.WaitGroup
+			for range 10 {
+				paid += 0.5
+				calls.Go(func() { b.wantError(l.Add("usd", 0.5), nil) })
+			}
+			if calls.Wait(); name == "b" && l.Generation() == 1 {
+				return "", errors.New("the answer was useless")
+			}
+			return "1", nil
+		}, "a", "b", "c"), "jobs/a 1 failed", "jobs/a 2 done"), nil)
+		b.wantSum("jobs/a", 20)
+	})
 }
 
 func TestLargeResultsOfABatchArriveWithTheirCosts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d")
 		large := fmt.Appendf(nil, "%q", strings.Repeat("x", 260_000)) // four of them leave no room for a log
 		opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnItem: func(a client.Attempt) { b.wantSum(a.Key, 2) }}
 		b.wantError(b.WorkBatch(t.Context(), opts, 4, func(_ context.Context, leases []*client.Lease) (results []client.ItemResult, _ error) {
@@ -69,7 +66,7 @@ func TestLargeResultsOfABatchArriveWithTheirCosts(t *testing.T) {
 func TestAnAttachedLoopAddsOnceBesideTheHolder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			for _, bad := range []float64{-1, math.NaN(), math.Inf(1)} {
 				b.wantError(l.Add("usd", bad), client.ErrBadRequest)
@@ -86,7 +83,7 @@ func TestAnAttachedLoopAddsOnceBesideTheHolder(t *testing.T) {
 func TestADoubtfulTotalGetsOneWarningThatNamesAdd(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		var warnings []string
 		opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnError: func(err error) { warnings = append(warnings, err.Error()) }}
 		b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -105,7 +102,7 @@ func TestADoubtfulTotalGetsOneWarningThatNamesAdd(t *testing.T) {
 func TestAJobThatFailsAfterARefusedAmountGetsNoExtraTries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		var ran []string
 		job := stepsOf(&ran, func(l *client.Lease, _ string) (string, error) { return "", l.Add("usd", math.NaN()) }, "pay")
 		opts := client.WorkOptions{UntilEmpty: true, RetryFor: time.Minute, MaxAttempts: 2}

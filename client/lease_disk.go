@@ -9,7 +9,7 @@ import (
 )
 
 // otherDiskDelay is how long an item is postponed if this disk cannot hold the names of its files. It applies only where the board
-// cannot pass the item to other workers instead: if the lease's holder is no worker, and below feature level 6.
+// cannot pass the item to other workers instead, because the lease's holder is no worker.
 const otherDiskDelay = time.Minute
 
 // otherDiskError says that this disk cannot hold the names of an item's files, as with Makefile and makefile on a Mac.

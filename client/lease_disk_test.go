@@ -34,7 +34,7 @@ func (b *jobBoard) postWithFiles(t *testing.T, key string, names ...string) []*b
 func TestAWorkerGetsAllFilesUnderTheirNamesOrLeavesTheItemToOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, onWindows, mixesCase := newJobBoard(t, 1, 6, jobSettings(0, 0)), runtime.GOOS == "windows", needs.OneName(t, "a", "A")
+		b, onWindows, mixesCase := newJobBoard(t, 1, jobSettings(0, 0)), runtime.GOOS == "windows", needs.OneName(t, "a", "A")
 		for i, c := range []struct {
 			names []string
 			left  bool
@@ -79,31 +79,27 @@ func leaveItemsWithFiles(_ context.Context, leases []*client.Lease) (results []c
 
 func TestABatchFinishesTheItemsThatItsDiskCanHold(t *testing.T) {
 	t.Parallel()
-	for level, status := range map[uint32]boardpb.ItemStatus{
-		4: boardpb.ItemStatus_ITEM_STATUS_DELAYED, 5: boardpb.ItemStatus_ITEM_STATUS_DELAYED, 6: boardpb.ItemStatus_ITEM_STATUS_READY,
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postWithFiles(t, "jobs/odd", "aux.c")
-			b.enqueue(&boardpb.Item{Key: "jobs/plain"})
-			b.enqueue(&boardpb.Item{Key: "jobs/next", Needs: []string{"jobs/odd"}})
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			err := b.WorkBatch(ctx, client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1}, 8, leaveItemsWithFiles)
-			b.wantItem("jobs/odd", status, 1, 0)
-			b.wantItem("jobs/plain", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
-			_, stuck := errors.AsType[*client.StuckError](err)
-			if says := stuck && strings.HasPrefix(err.Error(), "2 items wait for another worker"); says != (level == 6) {
-				t.Errorf("level %d: %v", level, err)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		b.postWithFiles(t, "jobs/odd", "aux.c")
+		b.enqueue(&boardpb.Item{Key: "jobs/plain"})
+		b.enqueue(&boardpb.Item{Key: "jobs/next", Needs: []string{"jobs/odd"}})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		err := b.WorkBatch(ctx, client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1}, 8, leaveItemsWithFiles)
+		b.wantItem("jobs/odd", boardpb.ItemStatus_ITEM_STATUS_READY, 1, 0)
+		b.wantItem("jobs/plain", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
+		_, stuck := errors.AsType[*client.StuckError](err)
+		if !stuck || !strings.HasPrefix(err.Error(), "2 items wait for another worker") {
+			t.Error(err)
+		}
+	})
 }
 
 func TestADownloadDoesNotMixTheFoldersOfKeysThatDifferInCase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, dir := newJobBoard(t, 1, 6, jobSettings(0, 0)), t.TempDir()
+		b, dir := newJobBoard(t, 1, jobSettings(0, 0)), t.TempDir()
 		download := func(key, name string) error {
 			return b.DownloadAll(t.Context(), key, b.postWithFiles(t, key, name), dir, key, client.TransferOptions{})
 		}
@@ -122,7 +118,7 @@ func TestADownloadDoesNotMixTheFoldersOfKeysThatDifferInCase(t *testing.T) {
 func TestAScriptIsUploadedAsAProgramOnEverySystem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, dir := newJobBoard(t, 1, 6, jobSettings(0, 0)), t.TempDir()
+		b, dir := newJobBoard(t, 1, jobSettings(0, 0)), t.TempDir()
 		b.wantError(os.WriteFile(filepath.Join(dir, "run"), []byte("#!/bin/sh\n"), 0o700), nil)
 		b.wantError(os.WriteFile(filepath.Join(dir, "text"), []byte("#"), 0o600), nil)
 		if files, err := b.UploadDir(t.Context(), dir, client.TransferOptions{}); err != nil || !files[0].Executable || files[1].Executable {

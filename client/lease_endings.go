@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -39,12 +38,8 @@ func (b *Board) pollEndings() {
 				return
 			}
 			began := time.Now()
-			if b.readEndings(loops) {
-				pause = endingsEvery - time.Since(began)
-			} else {
-				// The node is too old to know the query, so it is asked again only much later.
-				pause = askAgainAfter
-			}
+			b.readEndings(loops)
+			pause = endingsEvery - time.Since(began)
 		}
 	})
 }
@@ -68,26 +63,21 @@ func (b *Board) loopsToPoll() (loops []string, goOn bool) {
 	return slices.Collect(maps.Keys(old)), goOn
 }
 
-// readEndings ends the leases that the board has taken from some loops, and tells whether the node knows the query.
+// readEndings ends the leases that the board has taken from some loops.
 // It reports no failure, because the keepalives bring the same news later.
-func (b *Board) readEndings(loops []string) (known bool) {
+func (b *Board) readEndings(loops []string) {
 	// A timer cancels ctx, which has no deadline. A deadline would shorten each try, and a slow node would be taken for a dead one.
 	ctx, cancel := context.WithCancel(b.c.ctx)
 	defer cancel()
 	defer time.AfterFunc(endingsPatience, cancel).Stop()
 	var reads sync.WaitGroup
-	var refused atomic.Bool
 	for part := range slices.Chunk(loops, maxEndingsLoops) { // side by side, so that many loops take no longer
 		reads.Go(func() {
-			ended, _, err := b.Endings(ctx, part, ReadOptions{})
-			if featureEndingsQuery.missingIn(err) {
-				refused.Store(true)
-			}
+			ended, _, _ := b.Endings(ctx, part, ReadOptions{})
 			b.loseLeases(ended)
 		})
 	}
 	reads.Wait()
-	return !refused.Load()
 }
 
 // maxEndingsLoops is how many loops one read of endings may name.

@@ -12,9 +12,7 @@ import (
 
 // Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON, so decode it with
 // json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has replaced the item's value. Input then reads
-// the posted version from the key's history. Below feature level 3, a board may drop that version, and Input then returns
-// ErrCompacted. If the item was posted below feature level 2, the board does not know which version was posted, and Input returns
-// the same as Value.
+// the posted version from the key's history. If a board of an early release has dropped that version, Input returns ErrCompacted.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 	return l.loop.b.InputOf(ctx, l.claimed)
 }
@@ -40,14 +38,14 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 	}
 	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: grant.GetKey(), Version: version,
 		Message: fmt.Sprintf("the board no longer has %s@%d, the item's input", grant.GetKey(), version),
-		Hint:    "post the item again with its original value, which restores the input; below feature level 3, post it under a new key"}}
+		Hint:    "post the item again with its original value, which restores the input"}}
 }
 
 // Needs lists the items that this one needed, each with the reference of its result.
 func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
 
 // InputNotes tells how many of the work's inputs are gone or parked, and which are outdated or invalidated. It covers the item's
-// input, earlier work on the item, and the results of its prerequisites. It is nil if all is well, and below feature level 5.
+// input, earlier work on the item, and the results of its prerequisites. It is nil if all is well.
 func (l *Lease) InputNotes() *boardpb.InputNotes { return l.claimed.GetInputNotes() }
 
 // Retried tells who sent the item back, with which note, and what its earlier result was. It is nil
@@ -55,7 +53,7 @@ func (l *Lease) InputNotes() *boardpb.InputNotes { return l.claimed.GetInputNote
 func (l *Lease) Retried() *boardpb.Retried { return l.claimed.GetRetried() }
 
 // Attempt is the number of this attempt, from 1. Unlike Attempts, it starts again when a done item
-// is reopened.
+// is retried.
 func (l *Lease) Attempt() uint32 { return AttemptOf(l.claimed) }
 
 // AttemptOf is Lease.Attempt for a caller that has only the Result that granted one key.
@@ -63,22 +61,16 @@ func AttemptOf(grant *boardpb.Result) uint32 {
 	return cmp.Or(grant.GetAttempt(), boardpb.AttemptByHistory(grant.GetPrevious(), grant.GetAttempts()))
 }
 
-// Park fails the item and takes it out of the queue until somebody retries it. The cluster must
-// be at feature level 2.
+// Park fails the item and takes it out of the queue until somebody retries it.
 func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error) {
 	op := &boardpb.Fail{Key: l.Key(), Generation: l.Generation(), Reason: l.loop.c.secrets().Mask(reason), Park: true}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
-// GiveBack releases the item without using up an attempt. Below feature level 2 every grant counts,
-// and GiveBack is Release.
+// GiveBack releases the item without using up an attempt.
 func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
 	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, KeepsOutput: l.keepsOutput.Load()}
-	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	if featureRefund.missingIn(err) {
-		return l.Release(ctx)
-	}
-	return res, err
+	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 }
 
 // RetryAfterAttempts is [Lease.RetryAfter] for a caller that has only the number of an item's attempts. The delay doubles with each

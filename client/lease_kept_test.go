@@ -107,7 +107,7 @@ func TestAWorkerRunsOneJobWhileTheStoreIsTheWrongOne(t *testing.T) {
 func TestNoJobRunsAgainForAStoreThatIsDown(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		withOwnTemp(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 4, jobSettings(0, 0), "jobs/a", "jobs/b")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 			uploaded(t, b.Board, "first", nil, client.TransferOptions{})
 			for i := 0; full && i < 1000; i++ {
 				mustBe(t, os.MkdirAll(fmt.Sprint(kept.Root(), "/", i), 0o700), nil)
@@ -127,7 +127,7 @@ func TestNoJobRunsAgainForAStoreThatIsDown(t *testing.T) {
 
 func TestAPostponedItemReturnsToTheMachineThatHasItsOutput(t *testing.T) {
 	withOwnTemp(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 5, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		uploaded(t, b.Board, "first", nil, client.TransferOptions{})
 		breakStore(t, b.cluster, 2*time.Minute)
 		var runs atomic.Int32
@@ -181,7 +181,7 @@ func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 		},
 	} {
 		withOwnTemp(t, func(t *testing.T) {
-			b, ctx := newJobBoard(t, 1, 5, jobSettings(0, 0)), t.Context()
+			b, ctx := newJobBoard(t, 1, jobSettings(0, 0)), t.Context()
 			uploaded(t, b.Board, "first", nil, client.TransferOptions{})
 			mustBe(t, errors.Join(finish(b, "jobs/first1"), finish(b, "jobs/need")), nil)
 			b.enqueue(&boardpb.Item{Key: "jobs/a", Needs: []string{"jobs/need"}, After: []string{"jobs/first*"}})
@@ -203,7 +203,7 @@ func TestResultsOutlastAnOutageThatIsLongerThanTheirLeases(t *testing.T) {
 	t.Parallel()
 	for _, outage := range []time.Duration{25 * time.Second, 10 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 4, jobSettings(0, 0), "jobs/file", "jobs/plain")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/file", "jobs/plain")
 			time.AfterFunc(time.Second, func() { b.cluster.Kill(0); time.Sleep(outage); b.cluster.Restart(0) })
 			opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1, Concurrency: 2, Duration: 15 * time.Second}
 			mustBe(t, b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (done client.Done, err error) {
@@ -222,16 +222,14 @@ func TestResultsOutlastAnOutageThatIsLongerThanTheirLeases(t *testing.T) {
 
 func TestMutateKeepsTheFilesOfItsKey(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{4, 5} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0)).client.Board("default")
-			res, err := b.Set(t.Context(), "draft", []byte("1"), client.SetOptions{Attachments: uploaded(t, b, "a/b", []byte("b"), client.TransferOptions{})})
-			ok(t, "set", res, err)
-			res, err = b.Mutate(t.Context(), "draft", func(*boardpb.Entry) ([]byte, error) { return []byte("2"), nil })
-			ok(t, "mutate", res, err)
-			wantDownload(t, b, "draft@2", "a/b", []byte("b"), client.TransferOptions{})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0)).client.Board("default")
+		res, err := b.Set(t.Context(), "draft", []byte("1"), client.SetOptions{Attachments: uploaded(t, b, "a/b", []byte("b"), client.TransferOptions{})})
+		ok(t, "set", res, err)
+		res, err = b.Mutate(t.Context(), "draft", func(*boardpb.Entry) ([]byte, error) { return []byte("2"), nil })
+		ok(t, "mutate", res, err)
+		wantDownload(t, b, "draft@2", "a/b", []byte("b"), client.TransferOptions{})
+	})
 }
 
 var (

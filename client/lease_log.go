@@ -13,8 +13,7 @@ import (
 // waits for the board, which gets the last 32 KiB about once a second and when the attempt ends. The client masks its
 // token, and the values of environment variables that are named like keys, tokens, secrets or passwords.
 //
-// In WorkBatch, what is written to the first lease's log is the log of the whole batch. Below feature level 4 the board keeps no
-// log.
+// In WorkBatch, what is written to the first lease's log is the log of the whole batch.
 func (l *Lease) Stderr() io.Writer { return logWriter{l, false} }
 
 // Stdout is Stderr for the other stream of the log. See also Done.FromStdout.
@@ -47,7 +46,7 @@ func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.work
 // [Lease.Add]. The counts are sent until the board has them, however the attempt ends. In a batch, each lease has its own counts.
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
-// report, if any. Below feature level 4 the board keeps no progress, which is no error.
+// report, if any.
 func (l *Lease) Progress(text string, counts map[string]float64) error {
 	for name, n := range counts {
 		if err := checkCount(name, n); err != nil {

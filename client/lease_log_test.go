@@ -224,7 +224,7 @@ func TestAWorkerReportsSeldomUntilLogsAreTurnedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		settings := jobSettings(0, 0)
 		settings.KeepLogs = new(false)
-		b := newJobBoard(t, 1, 4, settings, "jobs/a")
+		b := newJobBoard(t, 1, settings, "jobs/a")
 		reports := b.CountReports()
 		b.workOff(client.WorkOptions{}, func(l *client.Lease) {
 			chatter := func() {
@@ -248,24 +248,22 @@ func TestAWorkerReportsSeldomUntilLogsAreTurnedOn(t *testing.T) {
 	})
 }
 
-func TestAJobThatPrintsWorksAtEveryLevelAndHearsOfBadCounts(t *testing.T) {
+func TestAJobThatPrintsHearsOfBadCounts(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{1, 3, 4} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a")
-			b.workOff(client.WorkOptions{BackOffAlone: true, OnError: func(err error) { t.Error(err) }}, func(l *client.Lease) {
-				for _, bad := range []map[string]float64{{"": 1}, {"a b": 1}, {"n": -1}, {"n": math.NaN()}} {
-					b.wantError(l.Progress("", bad), client.ErrBadRequest)
-				}
-				for i := range boardpb.MaxCountNames {
-					time.Sleep(5 * time.Second)
-					printTo(l.Stderr(), "step\n")
-					b.wantError(l.Progress(strings.Repeat("€", 200), map[string]float64{fmt.Sprint("n-", i): 1}), nil)
-				}
-				b.wantError(l.Progress("", map[string]float64{"more": 1}), client.ErrBadRequest)
-			})
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		b.workOff(client.WorkOptions{OnError: func(err error) { t.Error(err) }}, func(l *client.Lease) {
+			for _, bad := range []map[string]float64{{"": 1}, {"a b": 1}, {"n": -1}, {"n": math.NaN()}} {
+				b.wantError(l.Progress("", bad), client.ErrBadRequest)
+			}
+			for i := range boardpb.MaxCountNames {
+				time.Sleep(5 * time.Second)
+				printTo(l.Stderr(), "step\n")
+				b.wantError(l.Progress(strings.Repeat("€", 200), map[string]float64{fmt.Sprint("n-", i): 1}), nil)
+			}
+			b.wantError(l.Progress("", map[string]float64{"more": 1}), client.ErrBadRequest)
 		})
-	}
+	})
 }
 
 func TestHoweverAnAttemptEndsItsCauseIsKept(t *testing.T) {
@@ -339,7 +337,7 @@ func TestWithoutALogTheProgressKeepsACauseThatNoReasonHas(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					settings := jobSettings(0, 0)
 					settings.KeepLogs = new(logs != "not kept")
-					b := newJobBoard(t, 1, 4, settings, keys...)
+					b := newJobBoard(t, 1, settings, keys...)
 					ctx, stop := context.WithCancel(t.Context())
 					defer stop()
 					opts := client.WorkOptions{Pattern: "jobs/*", TimeLimit: 5 * time.Second, NoLogs: logs == "not sent"}

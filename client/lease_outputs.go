@@ -95,12 +95,12 @@ func (o *outputWait) goesOn(err error) (waits bool) {
 }
 
 // UploadFailed stores the files below dir as those of a failed attempt, in place of an earlier attempt's. They stay as long as
-// the item does, under the ref KEY@failed. It also works after the attempt has ended, and needs feature level 5.
+// the item does, under the ref KEY@failed. It also works after the attempt has ended.
 func (l *Lease) UploadFailed(ctx context.Context, dir string, opts TransferOptions) error {
 	files, err := l.loop.b.UploadDir(ctx, dir, opts)
 	if len(files) > 0 {
 		op := &boardpb.Review{Key: l.Key(), Generation: l.Generation(), FailedFiles: files}
-		_, err = requireOK(l.loop.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}}))
+		_, err = l.loop.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}})
 	}
 	return err
 }

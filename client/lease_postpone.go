@@ -17,7 +17,7 @@ import (
 const MaxRetryAfter = 24 * time.Hour
 
 // Postpone gives the item back for at least d, without using up an attempt. It is the answer to a provider's
-// "429 Too Many Requests". Below feature level 3 it returns ErrNotActive, and the lease goes on.
+// "429 Too Many Requests".
 func (l *Lease) Postpone(ctx context.Context, d time.Duration) (*boardpb.Result, error) {
 	return l.postpone(ctx, retryAfterError{delay: d}, "")
 }
@@ -30,18 +30,13 @@ func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason stri
 	if unfit, is := errors.AsType[otherDiskError](later.cause); is && later.pause == 0 {
 		op.DiskLimit = unfit.cause.Limit
 	}
-	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	if refused, ok := errors.AsType[*Error](err); ok {
-		featurePostpone.explain(refused.Result)
-	}
-	return res, err
+	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 }
 
 // RetryAfter makes the error with which a work function asks for its item to be tried again after d. Board.Work
 // and Lease.Finish then call [Lease.Postpone], so the attempt does not count. The cause, which may be nil, becomes its reason.
 //
-// Because d often comes from another server, it is kept between 1 ms and MaxRetryAfter. Below feature level 3
-// the worker reports ErrNotActive and fails the item with that delay, which uses up an attempt.
+// Because d often comes from another server, it is kept between 1 ms and MaxRetryAfter.
 func RetryAfter(d time.Duration, cause error) error {
 	inner, _ := errors.AsType[retryAfterError](cause)
 	return retryAfterError{delay: min(max(d, time.Millisecond), MaxRetryAfter), pause: inner.pause, cause: cause}
@@ -49,7 +44,7 @@ func RetryAfter(d time.Duration, cause error) error {
 
 // PauseWorker is RetryAfter for trouble of this worker, such as a spent quota. Other workers can take the item at once. This worker
 // gets no item for d, or for a second if d is not above 0. To delay the item too, pass an error of RetryAfter as the cause. Outside
-// a worker, and below feature level 5, the item is postponed for d instead.
+// a worker, the item is postponed for d instead.
 func PauseWorker(d time.Duration, cause error) error {
 	inner, _ := errors.AsType[retryAfterError](cause)
 	if d <= 0 {
@@ -99,11 +94,7 @@ func (e retryAfterError) Unwrap() error { return e.cause }
 func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Attempt {
 	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
 		reason = strings.TrimSuffix(strings.TrimSuffix(reason, later.request()), "; ") // the board adds the time itself
-		res, err := lease.postpone(ctx, later, reason)
-		if delayedInsteadOfPaused(res) {
-			w.report(errors.New(notPaused))
-		}
-		return res, err
+		return lease.postpone(ctx, later, reason)
 	})
 	switch {
 	case err == nil:
@@ -113,4 +104,11 @@ func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Atte
 	}
 	w.report(fmt.Errorf("%s could not be postponed, so this attempt counts as failed: %w", lease.Key(), err))
 	return w.fail(lease, cause)
+}
+
+// wasPostponed tells whether a released attempt was postponed, and not simply given back. No field of the record says so: Refunded is
+// true in both cases, and the delay is no longer stored once it is over. The prefixes of the reason are safe to rely on, because the
+// state machine writes them and so cannot change them.
+func wasPostponed(released *boardpb.Previous) bool {
+	return strings.HasPrefix(released.Reason, leaseinfo.RetryAfter) || strings.HasPrefix(released.Reason, leaseinfo.WorkerRests)
 }

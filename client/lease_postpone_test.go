@@ -16,7 +16,7 @@ import (
 func TestAPostponedItemWaitsAndKeepsItsAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(1, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(1, 0), "jobs/a")
 		var last client.WorkProgress
 		var notBefore time.Time
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1, OnProgress: func(p client.WorkProgress) { last = p },
@@ -51,7 +51,7 @@ func TestAPostponedItemWaitsAndKeepsItsAttempt(t *testing.T) {
 func TestRetryAfterTakesAnyDelayThatAServerMayName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		loop := b.loop()
 		for key, delay := range map[string]time.Duration{"jobs/past": -time.Hour, "jobs/now": 0, "jobs/far": 2 * client.MaxRetryAfter} {
 			b.enqueue(&boardpb.Item{Key: key})
@@ -63,57 +63,36 @@ func TestRetryAfterTakesAnyDelayThatAServerMayName(t *testing.T) {
 	})
 }
 
-func TestBelowLevel3APostponementIsReportedAndFailsTheItemWithItsDelay(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
-		var reported error
-		began := time.Now()
-		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, OnError: func(err error) { reported = err }},
-			func(ctx context.Context, l *client.Lease) (client.Done, error) {
-				if l.Attempt() == 1 {
-					return client.Done{}, client.RetryAfter(time.Minute, nil)
-				}
-				return succeeds(ctx, l)
-			}, "jobs/a 1 failed", "jobs/a 2 done"), nil)
-		if !errors.Is(reported, client.ErrNotActive) || time.Since(began) < time.Minute {
-			t.Errorf("the worker reported %v and ended after %v", reported, time.Since(began))
-		}
-	})
-}
-
-func TestAPauseStopsTheWorkerOrAtLevel4TheItem(t *testing.T) {
+func TestAPauseStopsTheWorker(t *testing.T) {
 	t.Setenv("PROVIDER_API_KEY", "sk-0123456789")
-	for _, level := range []uint32{4, 5} {
-		for _, batches := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				b := newJobBoard(t, 1, level, jobSettings(1, 0), "jobs/a", "jobs/b")
-				began, waited, reported := time.Now(), map[string]bool{}, ""
-				job := func(ctx context.Context, l *client.Lease) (client.Done, error) {
-					if l.Key() == "jobs/a" && l.Generation() == 1 {
-						return client.Done{}, client.PauseWorker(time.Minute, errors.New("429 for sk-0123456789"))
-					}
-					waited[l.Key()] = time.Since(began) >= 59*time.Second
-					return succeeds(ctx, l)
+	for _, batches := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, jobSettings(1, 0), "jobs/a", "jobs/b")
+			began, waited, reported := time.Now(), map[string]bool{}, ""
+			job := func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				if l.Key() == "jobs/a" && l.Generation() == 1 {
+					return client.Done{}, client.PauseWorker(time.Minute, errors.New("429 for sk-0123456789"))
 				}
-				var last client.WorkProgress
-				opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnProgress: func(p client.WorkProgress) { last = p },
-					OnError: func(err error) { reported += err.Error() }}
-				if batches {
-					b.wantError(b.WorkBatch(t.Context(), opts, 1, func(ctx context.Context, l []*client.Lease) ([]client.ItemResult, error) {
-						done, err := job(ctx, l[0])
-						return []client.ItemResult{{Lease: l[0], Done: done, Err: err}}, nil
-					}), nil)
-				} else {
-					b.wantError(b.Work(t.Context(), opts, job), nil)
-				}
-				row := b.item("jobs/a").Previous[1]
-				if last.Postponed != 1 || last.Done != 2 || !waited["jobs/a"] || waited["jobs/b"] != (level == 5) ||
-					strings.Contains(reported, "cannot pause") != (level == 4) || strings.Contains(row.Reason, "429 for ***") != (level == 5) {
-					t.Errorf("level %d, batches %v: %+v, waited %v, reported %q, reason %q", level, batches, last, waited, reported, row.Reason)
-				}
-			})
-		}
+				waited[l.Key()] = time.Since(began) >= 59*time.Second
+				return succeeds(ctx, l)
+			}
+			var last client.WorkProgress
+			opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnProgress: func(p client.WorkProgress) { last = p },
+				OnError: func(err error) { reported += err.Error() }}
+			if batches {
+				b.wantError(b.WorkBatch(t.Context(), opts, 1, func(ctx context.Context, l []*client.Lease) ([]client.ItemResult, error) {
+					done, err := job(ctx, l[0])
+					return []client.ItemResult{{Lease: l[0], Done: done, Err: err}}, nil
+				}), nil)
+			} else {
+				b.wantError(b.Work(t.Context(), opts, job), nil)
+			}
+			row := b.item("jobs/a").Previous[1]
+			if last.Postponed != 1 || last.Done != 2 || !waited["jobs/a"] || !waited["jobs/b"] ||
+				!strings.Contains(row.Reason, "429 for ***") {
+				t.Errorf("batches %v: %+v, waited %v, reported %q, reason %q", batches, last, waited, reported, row.Reason)
+			}
+		})
 	}
 }
 

@@ -139,7 +139,7 @@ func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Durati
 // keepalive does not cover it and a sixth of its duration has passed. A keepalive covers only the leases that were granted to
 // commands whose sequence number is below floor, and none that was claimed again after being let go.
 func (l *Lease) needsHeartbeat(floor uint64) bool {
-	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.Duration()*5/6
+	return !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.Duration()*5/6
 }
 
 func (l *Lease) renewAlone(ctx context.Context) error {
@@ -148,9 +148,6 @@ func (l *Lease) renewAlone(ctx context.Context) error {
 	return l.loop.b.renew(ctx, cmd, l.Duration(), func(ans answer) error {
 		l.loop.check(ans.result)
 		_, err := l.written(ans)
-		if err == nil {
-			l.inDoubt.Store(false)
-		}
 		return err
 	})
 }

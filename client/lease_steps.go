@@ -26,18 +26,18 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // That commit also carries what fn has given to [Lease.Add], so a stored step never lacks its cost.
 //
 // Give each step its own name. If calls with the same name overlap, each runs its own fn, and no result is stored. If an attempt
-// uses a name again after a call has returned, it gets the first result and a warning. Under WorkOptions.Strict, the item is parked
-// instead. If the function of Work fails, its running steps have a minute to finish, and no new one begins. So do not cancel ctx
+// uses a name again after a call has returned, the item is parked, even if the function ignores the error.
+// If the function of Work fails, its running steps have a minute to finish, and no new one begins. So do not cancel ctx
 // when another step fails, as errgroup.WithContext does.
 //
 // While the lease may live, Step waits for a cluster that is down or full. Its error is [Permanent] if the result is too large
-// or no JSON. Below feature level 5 it does not run fn, and its error stops the worker.
+// or no JSON.
 // The board drops the steps when the item is done or removed, or when its input or the results of its prerequisites change.
 func (l *Lease) Step(ctx context.Context, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
 	return l.jobStep(name).run(ctx, fn)
 }
 
-// Step is [Lease.Step] for an attached loop, whose lease another process renews. It is strict in a job of raftboard work --strict.
+// Step is [Lease.Step] for an attached loop, whose lease another process renews.
 func (l *Loop) Step(ctx context.Context, lease *boardpb.LeaseRef, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
 	return l.jobStep(ctx, lease, name).run(ctx, fn)
 }
@@ -148,8 +148,6 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 		return err
 	})
 	switch {
-	case featureSteps.missingIn(err):
-		return nil, fmt.Errorf("%w: the step %q: %w", ErrStopWork, s.name, err)
 	case err != nil:
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
 	case len(stored.Steps) == 0:
@@ -158,19 +156,16 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 	return stored.Steps[0].Step, nil
 }
 
-// reuse returns a stored result. It warns of a result that this very attempt has stored, because the name is then used twice.
+// reuse returns a stored result. It parks the item if this very attempt has stored the result, because the name is then used twice.
 func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.Use) ([]byte, error) {
-	// The name is new to this process, but was stored under this lease. So another process of the same attempt has used it.
-	if use == steps.First && stored.Generation == s.ref.GetGeneration() {
-		use = steps.Repeat
+	// If the name is new to this process but was stored under this lease, another process of the same attempt has used it.
+	usedElsewhere := use == steps.First && stored.Generation == s.ref.GetGeneration()
+	if use == steps.Repeat || usedElsewhere {
+		return nil, s.park(ctx, steps.RefuseRepeat(s.name))
 	}
-	if use == steps.First || use == steps.Retry {
-		s.Note(steps.Skipped(s.name))
-		if s.lease != nil {
-			s.lease.stepsInPlay.Add(1) // a skipped step stays in this count, unlike one that runs
-		}
-	} else if err := s.repeat(ctx, use); err != nil {
-		return nil, err
+	s.Note(steps.Skipped(s.name))
+	if s.lease != nil {
+		s.lease.stepsInPlay.Add(1) // a skipped step stays in this count, unlike one that runs
 	}
 	return stored.Value, nil
 }
@@ -183,16 +178,10 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 		defer s.lease.posts.EnterStep(s.name)()
 	}
 	result, err := fn(posts.InStep(ctx, s.name))
-	// A ValueError says that JSON cannot keep the step's value. If an encoding comes with it all the same, only a strict worker
-	// refuses that.
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
-	case isUnfit && s.Strict:
-		return nil, s.park(ctx, unfit.Cause)
-	case isUnfit && result == nil:
-		return nil, Permanent(unfit.Cause)
 	case isUnfit:
-		s.Warn(unfit.Error())
+		return nil, s.park(ctx, unfit.Cause)
 	case err != nil:
 		if s.cancelledByJob(ctx) && !errors.Is(context.Cause(ctx), context.Canceled) {
 			s.Warn("the step " + s.name + " was cancelled by an error elsewhere in its job, so it must run again; " +
@@ -236,7 +225,7 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 		totals, answered := s.unsentCounts()
 		defer answered()
 		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(s.ref, totals)}
-		res, err := requireOK(s.loop.Do(parting, cmd))
+		res, err := s.loop.Do(parting, cmd)
 		if err == nil && !res.Replayed && s.lease != nil {
 			s.lease.noteStoredStep()
 		}

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/steps"
 )
 
 // The board finds a step by its name alone, so a name that an attempt uses twice would get the wrong result.
-// Each attempt therefore has a ledger of the names that it has used. This file keeps the ledgers, and handles such repeats.
+// Each attempt therefore has a ledger of the names that it has used. This file keeps the ledgers, and parks the item for a repeat.
 
 // stepLedger makes the ledger at its first use, so that a job without steps pays nothing for it.
 func (l *Lease) stepLedger() *steps.Memory {
@@ -22,7 +21,7 @@ func (l *Lease) stepLedger() *steps.Memory {
 	return l.steps.Load()
 }
 
-// stepFault returns the error that overrides what the job returns, or nil. It is the reason for which a strict worker must park the
+// stepFault returns the error that overrides what the job returns, or nil. It is the reason for which the worker must park the
 // item, or it says that a wait has suspended the job.
 func (l *Lease) stepFault() error {
 	if ledger := l.steps.Load(); ledger != nil {
@@ -32,8 +31,7 @@ func (l *Lease) stepFault() error {
 }
 
 func (l *Lease) stepAttempt() steps.Attempt {
-	w := l.loop.worker
-	return steps.Attempt{Ledger: l.stepLedger(), Strict: w != nil && w.opts.Strict, Note: l.note, Warn: l.warn}
+	return steps.Attempt{Ledger: l.stepLedger(), Note: l.note, Warn: l.warn}
 }
 
 func (l *Lease) note(text string) { _, _ = fmt.Fprintln(l.Stderr(), text) }
@@ -44,15 +42,13 @@ func (l *Lease) warn(text string) {
 	l.loop.worker.warn(l.Key() + ": " + text)
 }
 
-// stepAttempt describes an attempt whose lease another process holds. If that process is raftboard work, the
-// environment says whether the worker is strict.
+// stepAttempt describes an attempt whose lease another process holds.
 func (l *Loop) stepAttempt(ctx context.Context, ref *boardpb.LeaseRef) steps.Attempt {
 	if attempt, given := steps.AttemptIn(ctx); given {
 		return attempt
 	}
 	return steps.Attempt{
 		Ledger: l.stepLedger(ref),
-		Strict: os.Getenv(steps.StrictVariable) == "1" && l.isInherited(),
 		Note:   func(string) {},
 		Warn:   func(text string) { slog.Warn("raftboard: " + ref.GetKey() + ": " + text) },
 	}
@@ -71,29 +67,6 @@ func (l *Loop) stepLedger(ref *boardpb.LeaseRef) *steps.Memory {
 	return l.stepLedgers[id]
 }
 
-// repeat handles a step whose name an earlier, finished call of this attempt has used. If it returns nil, the step returns the
-// stored value.
-func (s jobStep) repeat(ctx context.Context, use steps.Use) error {
-	if s.Strict {
-		return s.park(ctx, steps.RefuseRepeat(s.name))
-	}
-	if use == steps.FurtherRepeat {
-		return nil
-	}
-	s.Warn(steps.Repeated(s.name))
-	// The board keeps only the first repeated name, so one report is enough.
-	if s.lease != nil && s.lease.repeatTold.Load() {
-		return nil
-	}
-	err := s.send(ctx, &boardpb.StoreSteps{Repeated: s.name})
-	if err != nil && !featureRepeatedStep.missingIn(err) {
-		s.Warn(fmt.Sprintf("the item's result will lack that warning: %v", err))
-	} else if s.lease != nil {
-		s.lease.repeatTold.Store(true)
-	}
-	return nil
-}
-
 // park sees to it that the item is parked, even if the job ignores the error.
 func (s jobStep) park(ctx context.Context, cause error) error {
 	cause = Permanent(cause)
@@ -103,7 +76,7 @@ func (s jobStep) park(ctx context.Context, cause error) error {
 	}
 	op := &boardpb.Fail{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Park: true, Reason: s.loop.c.secrets().Mask(cause.Error())}
 	return errors.Join(cause, s.insist(ctx, func() error {
-		_, err := requireOK(s.loop.Do(WithIdempotencyKey(ctx, ""), &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}}))
+		_, err := s.loop.Do(WithIdempotencyKey(ctx, ""), &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 		return err
 	}))
 }

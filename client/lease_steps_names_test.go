@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -41,8 +40,8 @@ func counting(n *int, words string) func(error) {
 func TestStepsOfOneNameSideBySideGetTheirOwnValuesInEveryAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, warnings := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a"), 0
-		opts := client.WorkOptions{UntilEmpty: true, Strict: true, OnError: counting(&warnings, "side by side")}
+		b, warnings := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), 0
+		opts := client.WorkOptions{UntilEmpty: true, OnError: counting(&warnings, "side by side")}
 		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			step := func(n int) {
 				if got, err := l.Step(ctx, "ask", giving(n, time.Second)); string(got) != fmt.Sprint(n) {
@@ -66,7 +65,7 @@ func TestStepsOfOneNameSideBySideGetTheirOwnValuesInEveryAttempt(t *testing.T) {
 func TestAStoredStepIsForgottenWhenCallsOfItsNameOverlap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		opts := client.WorkOptions{UntilEmpty: true, Duration: time.Minute, OnError: func(error) {}}
 		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			if l.Attempt() == 1 {
@@ -92,48 +91,29 @@ func TestAStoredStepIsForgottenWhenCallsOfItsNameOverlap(t *testing.T) {
 	})
 }
 
-func TestANameThatIsUsedAgainAfterAResumeWarnsOrParks(t *testing.T) {
+func TestANameThatIsUsedAgainParksTheItem(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		level           uint32
-		strict          bool
-		outcome, marked string
-		warnings        int
-	}{
-		"by default":    {level: state.Level6, outcome: "done", marked: "ask", warnings: 1},
-		"below level 6": {level: state.Level5, outcome: "done", warnings: 1},
-		"strict":        {level: state.Level6, strict: true, outcome: "parked"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				b, warnings, marked := newJobBoard(t, 1, c.level, jobSettings(0, 0), "jobs/a"), 0, ""
-				opts := client.WorkOptions{UntilEmpty: true, Strict: c.strict, OnError: func(error) { warnings++ }}
-				_ = b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-					if l.Attempt() == 1 { // a retry after a failure is no repeat
-						_, _ = l.Step(ctx, "ask", func(context.Context) ([]byte, error) { return nil, errors.New("no") })
-						_, _ = l.Step(ctx, "ask", giving(0, 0))
-						return failOnce(l)
-					}
-					for n := range 3 {
-						_, _ = l.Step(ctx, "ask", giving(n, 0))
-					}
-					return client.Done{}, nil
-				}, "jobs/a 1 failed", "jobs/a 2 "+c.outcome)
-				for item := range b.Results(t.Context(), "jobs/*", client.ReadOptions{}) {
-					marked = item.GetRepeatedStep()
-				}
-				if warnings != c.warnings || marked != c.marked {
-					t.Errorf("%d warnings, and the result names the step %q", warnings, marked)
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		_ = b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Attempt() == 1 { // a retry after a failure is no repeat
+				_, _ = l.Step(ctx, "ask", func(context.Context) ([]byte, error) { return nil, errors.New("no") })
+				_, _ = l.Step(ctx, "ask", giving(0, 0))
+				return failOnce(l)
+			}
+			for n := range 3 {
+				_, _ = l.Step(ctx, "ask", giving(n, 0))
+			}
+			return client.Done{}, nil
+		}, "jobs/a 1 failed", "jobs/a 2 parked")
+		b.wantParked("jobs/a", "give each step its own name")
+	})
 }
 
 func TestRunningStepsOfAFailedJobFinishForABoundedTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, warnings := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a"), 0
+		b, warnings := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), 0
 		opts := client.WorkOptions{UntilEmpty: true, OnError: counting(&warnings, "still running")}
 		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			if l.Attempt() == 2 {
@@ -163,7 +143,7 @@ func TestRunningStepsOfAFailedJobFinishForABoundedTime(t *testing.T) {
 func TestAStepIsStoredThroughAnOutageAlthoughItsErrgroupHasFailed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, warnings := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a"), 0
+		b, warnings := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), 0
 		var paid atomic.Int32
 		opts := client.WorkOptions{UntilEmpty: true, Duration: time.Minute, OnError: counting(&warnings, "without WithContext")}
 		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {

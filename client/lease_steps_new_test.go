@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/fsm/state"
 )
 
 func TestAStepBeginsWithoutAReadOnlyIfItMustBeNew(t *testing.T) {
@@ -16,20 +15,18 @@ func TestAStepBeginsWithoutAReadOnlyIfItMustBeNew(t *testing.T) {
 	for situation, skipsRead := range map[string]bool{
 		"the first step": true, "after a long step": true,
 		"after a pause": false, "after its own failure": false, "with the loop handed out": false,
-		"in a resumed attempt": false, "with a bad name": false, "at level 5": false,
+		"in a resumed attempt": false, "with a bad name": false,
 	} {
 		t.Run(situation, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				level, name, attempts := uint32(state.Level6), "b", []string{"jobs/a 1 done"}
+				name, attempts := "b", []string{"jobs/a 1 done"}
 				switch situation {
-				case "at level 5":
-					level = state.Level5
 				case "with a bad name":
 					name = "b\n"
 				case "in a resumed attempt":
 					attempts = []string{"jobs/a 1 failed", "jobs/a 2 done"}
 				}
-				b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a")
+				b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 				b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: time.Minute}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 					if err := leadUpTo(ctx, l, situation); err != nil {
 						return client.Done{}, err

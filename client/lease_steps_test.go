@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/fsm/state"
 )
 
 // stepsOf makes a job of named steps, and notes which of them run.
@@ -55,7 +54,7 @@ func TestWhatBecomesOfAJobWhoseSecondStepMeetsTrouble(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var ran []string
-				b := newJobBoard(t, 1, state.Level5, jobSettings(0, 200_000), "jobs/a")
+				b := newJobBoard(t, 1, jobSettings(0, 200_000), "jobs/a")
 				_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 3, Duration: time.Minute}, stepsOf(&ran, func(l *client.Lease, name string) (string, error) {
 					if name != "b" || l.Generation() > 1 {
 						return "", nil
@@ -83,34 +82,24 @@ func downFor(d time.Duration) func(*jobBoard) {
 func TestANewStepCostsOneCommitAndAStoredOneNone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level5, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		applied := func() uint64 { return b.cluster.Running(0).Node().View().Applied() }
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-			for _, want := range []uint64{20, 0} {
-				before := applied()
-				for i := range 20 {
-					got, err := l.Step(ctx, fmt.Sprint(i), func(context.Context) ([]byte, error) { return fmt.Append(nil, i), nil })
-					if string(got) != fmt.Sprint(i) {
-						t.Errorf("step %d: %s, %v", i, got, err)
-					}
-				}
-				if got := applied() - before; got < want || got > want+2 { // a tick may fall between them
-					t.Errorf("20 steps took %d log entries, want %d", got, want)
+			want := map[uint32]uint64{1: 20, 2: 0}[l.Attempt()]
+			before := applied()
+			for i := range 20 {
+				got, err := l.Step(ctx, fmt.Sprint(i), func(context.Context) ([]byte, error) { return fmt.Append(nil, i), nil })
+				if string(got) != fmt.Sprint(i) {
+					t.Errorf("step %d: %s, %v", i, got, err)
 				}
 			}
+			if got := applied() - before; got < want || got > want+2 { // a tick may fall between them
+				t.Errorf("20 steps took %d log entries, want %d", got, want)
+			}
+			if l.Attempt() == 1 {
+				return alwaysFails(ctx, l)
+			}
 			return client.Done{}, nil
-		}, "jobs/a 1 done"), nil)
-	})
-}
-
-func TestBelowLevel5NoStepRunsAndTheItemGoesBack(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var ran []string
-		b := newJobBoard(t, 1, state.Level4, jobSettings(0, 0), "jobs/a")
-		job := stepsOf(&ran, func(*client.Lease, string) (string, error) { return "", nil }, "a")
-		if b.wantError(b.work(client.WorkOptions{}, job, "jobs/a 1 given back"), client.ErrNotActive); len(ran) > 0 {
-			t.Error("the step ran")
-		}
+		}, "jobs/a 1 failed", "jobs/a 2 done"), nil)
 	})
 }

@@ -16,7 +16,7 @@ func TestEachAttemptGetsItsWholeTimeLimitAndThenFails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// The completion of the first item claims the second, and the later attempts follow a wait.
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a-quick", "jobs/b-listens", "jobs/c-deaf")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a-quick", "jobs/b-listens", "jobs/c-deaf")
 		const limit = 7500 * time.Millisecond
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 2, TimeLimit: limit, Duration: 3 * time.Second, RetryAfter: time.Minute,
 			OnError: func(err error) { t.Errorf("the worker reported %v", err) }}
@@ -51,7 +51,7 @@ func TestEachAttemptGetsItsWholeTimeLimitAndThenFails(t *testing.T) {
 func TestATimeLimitEndsTheWorkWhileNoNodeAnswers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		leases, res, err := b.loopWith(client.LoopOptions{TTL: time.Hour}).ClaimAll(t.Context(), []string{"jobs/a", "jobs/b"},
 			client.ClaimOptions{Duration: time.Hour, TimeLimit: 5 * time.Second})
 		ok(t, "claim", res, err)
@@ -66,19 +66,6 @@ func TestATimeLimitEndsTheWorkWhileNoNodeAnswers(t *testing.T) {
 		defer cancel()
 		if outcome, _, _ := leases[0].Finish(ctx, client.Done{}, nil, 0); outcome != client.AttemptFailed {
 			t.Errorf("the attempt was %s", outcome)
-		}
-	})
-}
-
-func TestATimeLimitIsRefusedBelowLevel3(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
-		for _, attempts := range []uint32{0, 3} {
-			err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: attempts, TimeLimit: time.Minute}, succeeds)
-			if !errors.Is(err, client.ErrNotActive) || !strings.Contains(err.Error(), "a time limit needs feature level 3") {
-				t.Errorf("with MaxAttempts %d, Work returned %v", attempts, err)
-			}
 		}
 	})
 }

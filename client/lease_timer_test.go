@@ -11,7 +11,7 @@ import (
 func TestALeaseRunsOutAlsoIfAnotherHandleOfItsLoopHasClaimedItAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(1, 8)
 		id := b.loop().ID()
 		var leases []*client.Lease

@@ -39,7 +39,7 @@ type WaitOptions struct {
 //
 // If a result is lacking, the error is [ErrWaitFailed], and Waited says what there is. Running steps and posts finish first.
 // A wait is refused with a [Permanent] error inside a step, in a batch, after [Lease.UploadDir], if this attempt has already used
-// its name for a wait, and if the item would wait for itself. Below feature level 6, its error stops the worker.
+// its name for a wait, and if the item would wait for itself.
 func (l *Lease) WaitFor(ctx context.Context, name string, items []string, opts WaitOptions) (*Waited, error) {
 	return jobWait{l.jobStep(name)}.forItems(ctx, items, opts)
 }
@@ -155,7 +155,7 @@ func (w jobWait) ask(ctx context.Context, op *boardpb.WaitFor) (suspended bool, 
 		totals, answered := w.unsentCounts()
 		defer answered()
 		cmd := &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: counts.Report(w.ref, totals)}
-		res, err := requireOK(w.loop.Do(parting, cmd))
+		res, err := w.loop.Do(parting, cmd)
 		suspended = res.GetField() == leaseinfo.FieldSuspended
 		return err
 	})
@@ -213,7 +213,7 @@ func (l *Lease) waitingAt(name string) Attempt {
 // notBegun explains why a wait did not begin. It marks the error to park the item or stop the worker, if another attempt cannot help.
 func (w jobWait) notBegun(cause error) error {
 	err := fmt.Errorf("the wait %q did not begin: %w", w.name, cause)
-	if featureWaits.refusedWith(CodeOf(cause)) {
+	if errors.Is(cause, ErrNotActive) { // no fault of the item
 		return fmt.Errorf("%w: %w", ErrStopWork, err)
 	}
 	switch CodeOf(cause) {

@@ -15,13 +15,12 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
 // withParent runs a test on virtual time, with the one item jobs/a.
 func withParent(t *testing.T, test func(*testing.T, *jobBoard)) {
-	synctest.Test(t, func(t *testing.T) { test(t, newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")) })
+	synctest.Test(t, func(t *testing.T) { test(t, newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")) })
 }
 
 func (b *jobBoard) claimByHand(key string) *client.Lease {
@@ -149,16 +148,6 @@ func TestABatchCannotWait(t *testing.T) {
 		if stuck, is := errors.AsType[*client.StuckError](err); !is || !strings.Contains(stuck.Causes[0].Reason, "whole batch") {
 			t.Errorf("the worker ended with %v", err)
 		}
-	})
-}
-
-func TestAWaitBelowLevel6StopsTheWorker(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, state.Level5, jobSettings(0, 0), "jobs/a")
-		b.wantError(b.work(client.WorkOptions{}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-			return client.Done{}, l.Sleep(ctx, "nap", time.Second)
-		}, "jobs/a 1 given back"), client.ErrNotActive)
 	})
 }
 

@@ -24,7 +24,7 @@ func TestEveryEndedLeaseIsReportedOnceHoweverManyEnd(t *testing.T) {
 	t.Parallel()
 	for _, size := range []struct{ loops, each int }{{70, state.MaxUntold}, {1, 10 * state.MaxUntold}} {
 		synctest.Test(t, func(t *testing.T) {
-			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
+			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 			var reports atomic.Int64
 			c := dialWith(t, cluster, client.Config{Endpoints: cluster.Addrs(), OnEnded: func(client.Ended) { reports.Add(1) }})
 			ctx, leases := t.Context(), size.loops*size.each
@@ -191,14 +191,14 @@ func TestAWatchSaysThatAPurgedValueIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
-		res, err := l.Post(ctx, "claims/a", []byte(`"old"`))
+		res, err := l.Set(ctx, "claims/a", []byte(`"old"`), client.SetOptions{})
 		ok(t, "post", res, err)
 		res, err = claim(t, ctx, l, "claims/a", time.Minute).Complete(ctx, nil, "")
 		ok(t, "complete", res, err)
 		purge := &boardpb.Purge{Pattern: "claims/*", State: boardpb.LeaseState_LEASE_STATE_DONE}
 		res, err = l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: purge}})
 		ok(t, "purge", res, err)
-		res, err = l.Post(ctx, "claims/a", []byte(`"new"`))
+		res, err = l.Set(ctx, "claims/a", []byte(`"new"`), client.SetOptions{})
 		ok(t, "post again", res, err)
 		w, err := l.Board().Watch(ctx, client.WatchOptions{Patterns: []string{"claims/*"}, FromRev: 1, IncludeValues: true})
 		if err != nil {

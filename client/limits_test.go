@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,7 +25,6 @@ func TestTheClientsLimitsAreThoseOfTheStateMachine(t *testing.T) {
 	}{
 		{"seqs in flight", client.WindowSize, state.InFlight},
 		{"leases of a loop", client.MaxLeases, state.MaxLeases},
-		{"endings kept for a loop", client.MaxUntold, state.MaxUntold},
 		{"bytes of a reason", client.MaxReason, state.MaxText},
 		{"keys of a selection", client.MaxSelectedKeys, state.MaxSelectedKeys},
 		{"after patterns of an item", client.MaxAfterPatterns, state.MaxAfterPatterns},
@@ -70,25 +68,15 @@ func TestTheFullestKeepaliveOfTheClientIsTheFullestTheNodesTake(t *testing.T) {
 func TestWhoHasNoIdempotencyKeysLeftEndsTheWorkItHolds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c, ctx := dial(t, cluster, "w1", cluster.Addrs()...), background(t)
 		b, l := c.Board("default"), openLoop(t, c, client.LoopOptions{TTL: time.Hour})
 		for _, key := range []string{"claims/a", "claims/b", "claims/c", "claims/d"} {
-			res, err := l.Post(ctx, key, []byte("1"))
+			res, err := l.Set(ctx, key, []byte("1"), client.SetOptions{})
 			ok(t, "post", res, err)
 			claim(t, ctx, l, key, time.Hour)
 		}
-		var some sync.WaitGroup
-		for range 50 {
-			some.Go(func() {
-				for range state.IdemPerPrincipal / 50 {
-					if _, err := b.Append(ctx, "facts/w1", []byte("1"), client.AppendOptions{}); err != nil {
-						t.Error(err)
-					}
-				}
-			})
-		}
-		some.Wait()
+		useUpKeys(t, b)
 		shell := b.AttachLoop(l.ID()) // as a command line does
 		if _, err := shell.Append(ctx, "facts/w1", []byte("1"), client.AppendOptions{}); !errors.Is(err, client.ErrLimitKeys) {
 			t.Fatalf("one append more: %v", err)
@@ -106,5 +94,14 @@ func TestWhoHasNoIdempotencyKeysLeftEndsTheWorkItHolds(t *testing.T) {
 		ok(t, "release by force", res, err)
 		res, err = shell.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{}}})
 		ok(t, "close the loop", res, err)
+	})
+}
+
+// useUpKeys takes all idempotency keys of the caller, also those that a board keeps back for the lanes of clients.
+func useUpKeys(t *testing.T, b *client.Board) {
+	concurrently(t, 100, 2*state.IdemPerPrincipal, func(i int) error {
+		ctx := client.WithIdempotencyKey(t.Context(), fmt.Sprintf("lane:%024x:%012x", i, 1))
+		_, _ = b.Delete(ctx, "elsewhere/a", client.DeleteOptions{}) // a refusal uses up a key too
+		return nil
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -34,14 +35,14 @@ type Lock struct {
 	cancel context.CancelCauseFunc
 }
 
-// Lock takes paths, all or none. A path is any text, and covers what is below it. If the Lock is nil, the outcome is
-// held, timeout, or not_ready for a wait that would be a deadlock, and Result.Locks lists what is in the way.
+// Lock takes paths, all or none. A path is any text, and covers what is below it. The error is
+// ErrHeld, ErrTimeout, or ErrNotReady for a wait that would be a deadlock, and Result.Locks lists what is in the way.
 //
 // If the program runs in a Git work tree, and a path from its top leads through a symbolic link, Lock takes the target too.
 //
-// A loop may lock what it holds already. The board does not count that, so the first Unlock ends the lock.
-// So goroutines that must keep each other out need a loop each, which typed.WithLock opens for them.
-// When ctx ends, the client stops renewing the lock. The cluster must be at feature level 3.
+// Two Locks of one loop keep each other out too, so the goroutines of a job can take turns. A caller that asks again for a path that it
+// holds therefore waits for itself, until its Wait is over.
+// When ctx ends, the client stops renewing the lock.
 func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Lock, *boardpb.Result, error) {
 	if err := checkWait(opts.Wait); err != nil {
 		return nil, nil, err
@@ -49,14 +50,20 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 	if !opts.Literal {
 		paths = workpath.WithTargets(paths)
 	}
-	op := &boardpb.LockPaths{Paths: workpath.Composed(paths), DurationMs: millis(opts.Duration), WaitMs: wholeMillis(opts.Wait), ForClaim: opts.For}
-	work, cancel := context.WithCancelCause(ctx)
+	paths = workpath.Composed(paths)
+	turn, wait, err := l.awaitSiblings(ctx, paths, opts.Wait)
+	if err != nil {
+		res, _ := SplitOutcome(nil, err)
+		return nil, res, err
+	}
+	op := &boardpb.LockPaths{Paths: paths, DurationMs: millis(opts.Duration), WaitMs: wholeMillis(wait), ForClaim: opts.For}
+	work, cancel := turn.ctx, turn.cancel
 	ans, err := l.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: op}})
 	var res *boardpb.Result
 	if err == nil {
-		res, err = l.c.strict(refusal(ans.result))
+		res, err = settled(refusal(ans.result))
 	}
-	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {
+	if err != nil {
 		cancel(nil)
 		return nil, res, err
 	}
@@ -72,9 +79,8 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 	for _, lease := range endsWith {
 		context.AfterFunc(lease.Context(), func() { cancel(context.Cause(lease.Context())) })
 	}
-	lock := &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}
-	lock.warnIfShared()
-	return lock, res, nil
+	l.noteGrant(turn, res, ans.leases, endsWith)
+	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil
 }
 
 // Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease. Only a path that the loop
@@ -98,15 +104,20 @@ func (k *Lock) Paths() []string {
 // Context is for the work under the lock. It ends with ErrLost as soon as one of the paths is lost.
 func (k *Lock) Context() context.Context { return k.ctx }
 
-// Unlock gives the paths back. It is no error if they have been lost meanwhile.
+// Unlock gives the paths back. It returns ErrLost if one was lost meanwhile, because the work has then gone on without its lock.
 func (k *Lock) Unlock(ctx context.Context) error {
-	k.warnIfLost()
+	defer k.loop.beginUnlock()()
+	lost := errors.Is(context.Cause(k.ctx), ErrLost)
 	for _, lease := range k.leases {
 		lease.finish()
 	}
 	k.cancel(ErrWorkEnded) // before anybody else can have the paths
 	_, err := k.loop.sendUnlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation(), Literal: true}, k.leases)
-	if errors.Is(err, ErrLoopEnded) {
+	switch {
+	case lost:
+		return fmt.Errorf("%w: somebody else may have had %s before Unlock, so check the work, and stop it when Lock.Context ends",
+			ErrLost, strings.Join(k.Paths(), ", "))
+	case errors.Is(err, ErrLoopEnded):
 		return nil
 	}
 	return err
@@ -117,6 +128,7 @@ func (k *Lock) Unlock(ctx context.Context) error {
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
 	paths = opts.names(paths)
 	opts.Literal = true // paths has the targets of the links now
+	defer l.beginUnlock()()
 	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
 	for _, lease := range ended {
 		lease.finish() // the board does not report the end of a lock that the loop itself has unlocked
@@ -154,14 +166,10 @@ func (o UnlockOptions) names(paths []string) []string {
 func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
 	locked, isLock := boardpb.LockPath(lease.Key())
 	return isLock && slices.ContainsFunc(paths, func(named string) bool {
-		if named == "" { // the board refuses it
-			return false
-		}
-		named = path.Clean(named)
 		if o.Generation > 0 {
-			return named == locked && lease.Generation() <= o.Generation
+			return named != "" && path.Clean(named) == locked && lease.Generation() <= o.Generation
 		}
-		return named == "." || named == locked || strings.HasPrefix(locked, strings.TrimSuffix(named, "/")+"/")
+		return covers(named, locked)
 	})
 }
 

@@ -19,7 +19,7 @@ func TestALockFollowsLinksAndComposesAccents(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0)), t.Context()
 		l := b.loop()
 		if got := mustLock(ctx, t, l, "link").Paths(); !slices.Equal(got, []string{"link", "caf\u00e9"}) {
 			t.Errorf("it locked %+q", got)

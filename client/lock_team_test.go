@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,7 +53,7 @@ func inboxTexts(t *testing.T, of *client.Board, opts client.InboxOptions) (texts
 func TestALockIsRenewedThroughAFailoverAndPassesToItsWaiter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 3, 3, jobSettings(0, 0)), t.Context()
+		b, ctx := newJobBoard(t, 3, jobSettings(0, 0)), t.Context()
 		first, res, err := b.loop().Lock(ctx, []string{"./src/"}, client.LockOptions{Duration: 20 * time.Second})
 		ok(t, "lock", res, err)
 		granted, second := make(chan *client.Lock), b.loop()
@@ -84,7 +86,7 @@ func TestALockIsRenewedThroughAFailoverAndPassesToItsWaiter(t *testing.T) {
 func TestALockForAnItemEndsWithItAndAWaiterThatLeavesKeepsNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), t.Context()
 		lease, res, err := b.loop().Claim(ctx, "jobs/a", client.ClaimOptions{})
 		ok(t, "claim", res, err)
 		lock, res, err := lease.Lock([]string{"a"}, 0)
@@ -115,10 +117,47 @@ func mustLock(ctx context.Context, t *testing.T, l *client.Loop, paths ...string
 	return lock
 }
 
+func TestTheGoroutinesOfOneJobTakeTurnsAtALock(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), t.Context()
+		job := claim(t, ctx, b.loop(), "jobs/a", time.Minute)
+		var inside atomic.Int32
+		var goroutines sync.WaitGroup
+		for _, path := range []string{"src", "src", "./src/a", "."} {
+			goroutines.Go(func() {
+				lock, _, err := job.Lock([]string{path}, time.Minute)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				others := inside.Add(1) - 1
+				time.Sleep(time.Second)
+				if held := b.lockedPaths(); others > 0 || len(held) != 1 {
+					t.Errorf("%s ran beside %d others, and the board has the locks %v", path, others, held)
+				}
+				inside.Add(-1)
+				b.wantError(lock.Unlock(ctx), nil)
+			})
+		}
+		goroutines.Wait()
+
+		lock := mustLock(ctx, t, job.Loop(), "src")
+		for wait, want := range map[time.Duration]error{0: client.ErrHeld, time.Second: client.ErrTimeout} {
+			_, _, err := job.Lock([]string{"src/a"}, wait)
+			b.wantError(err, want)
+		}
+		_, err := b.Unlock(ctx, []string{"src"}, client.UnlockOptions{Force: true})
+		b.wantError(err, nil)
+		<-lock.Context().Done()
+		b.wantError(lock.Unlock(ctx), client.ErrLost)
+	})
+}
+
 func TestUnlockingPathsEndsTheContextsOfTheirLocks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0)), t.Context()
 		l := b.loop()
 		below, beside := mustLock(ctx, t, l, "src/a b"), mustLock(ctx, t, l, "src2")
 		unlock := func(path string, generation uint64, wantBelow, wantBeside error) {
@@ -140,19 +179,20 @@ func TestUnlockingPathsEndsTheContextsOfTheirLocks(t *testing.T) {
 func TestALockThatLeavesItsItemRunsOutOnTheClientToo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), t.Context()
 		l := b.loopWith(client.LoopOptions{TTL: time.Hour, Manual: true})
 		item := claim(t, ctx, l, "jobs/a", 50*time.Second)
 		forItem, res, err := item.Lock([]string{"a"}, 0)
 		ok(t, "lock", res, err)
-		plain := mustLock(ctx, t, l, "a")
+		res, err = l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: &boardpb.LockPaths{Paths: []string{"a"}}}})
+		ok(t, "lock it for no item", res, err)
 		time.Sleep(40 * time.Second)
 		res, err = item.Heartbeat(ctx, 0)
 		ok(t, "heartbeat", res, err)
-		b.wantError(plain.Context().Err(), nil)
+		b.wantError(forItem.Context().Err(), nil)
 		time.Sleep(25 * time.Second)
-		if paths := b.lockedPaths(); len(paths) > 0 || forItem.Context().Err() == nil || plain.Context().Err() == nil {
-			t.Errorf("%v are locked, and the contexts say %v and %v", paths, forItem.Context().Err(), plain.Context().Err())
+		if paths := b.lockedPaths(); len(paths) > 0 || forItem.Context().Err() == nil {
+			t.Errorf("%v are locked, and the context says %v", paths, forItem.Context().Err())
 		}
 	})
 }
@@ -160,7 +200,7 @@ func TestALockThatLeavesItsItemRunsOutOnTheClientToo(t *testing.T) {
 func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		l := b.loopOf("w2")
 		mustLock(t.Context(), t, l, "kept") // its keepalives would cover the other lock too
 		work, stop := context.WithCancel(t.Context())
@@ -170,7 +210,7 @@ func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
 		b.cluster.Net.Hold("w2")
 		soon, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, _, err := l.Lock(soon, []string{"a", "kept"}, client.LockOptions{})
+		_, _, err := l.Lock(soon, []string{"a"}, client.LockOptions{})
 		b.wantError(err, client.ErrUnknown)
 		b.cluster.Net.Release("w2", 0, 0)
 		time.Sleep(5 * time.Minute)
@@ -183,7 +223,7 @@ func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
 func TestARepeatedGrantOfALockThatHasEndedIsLostAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		l, once := b.loop(), client.WithIdempotencyKey(t.Context(), "once")
 		b.wantError(mustLock(once, t, l, "a").Unlock(t.Context()), nil)
 		b.wantError(context.Cause(mustLock(once, t, l, "a").Context()), client.ErrLost)
@@ -193,7 +233,7 @@ func TestARepeatedGrantOfALockThatHasEndedIsLostAtOnce(t *testing.T) {
 func TestAnInboxRepeatsUntilItIsMarkedAndAQuestionStaysUntilItIsAnswered(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 3, jobSettings(0, 0))
 		ann, bob := b.agent("ann"), b.agent("bob")
 		want := func(of *client.Board, opts client.InboxOptions, texts ...string) {
 			t.Helper()
@@ -234,7 +274,7 @@ func TestEachPieceOfNewsEndsAWaitOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		settings := jobSettings(0, 0)
 		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "plan", Mode: boardpb.Mode_MODE_SHARED})
-		b, ctx := newJobBoard(t, 1, 3, settings, "jobs/done", "jobs/held"), t.Context()
+		b, ctx := newJobBoard(t, 1, settings, "jobs/done", "jobs/held"), t.Context()
 		loop, lead := b.loop(), b.agent("lead")
 		done, res, err := loop.Claim(ctx, "jobs/done", client.ClaimOptions{})
 		ok(t, "claim", res, err)

@@ -239,7 +239,7 @@ func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
 				writeAtOnce(t, b)
 			}
 			concurrently(t, 100, size.workers, func(i int) error {
-				_, err := l.Post(ctx, fmt.Sprintf("claims/p%d-%d", i%size.patterns, i), []byte("1"))
+				_, err := l.Set(ctx, fmt.Sprintf("claims/p%d-%d", i%size.patterns, i), []byte("1"), client.SetOptions{})
 				return err
 			})
 			time.Sleep(20 * time.Second)

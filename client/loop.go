@@ -45,7 +45,10 @@ type Loop struct {
 	over    bool
 
 	stepLedgers map[leaseID]*steps.Memory // of leases that another process holds; guarded by mu
-	sharedLock  sync.Once                 // warns
+
+	turning   sync.Mutex
+	lockTurns []*lockTurn    // guarded by turning
+	unlocking concurrent.Set // a channel for each unlock under way, closed when it is over
 }
 
 // LoopOptions of OpenLoop.
@@ -57,7 +60,7 @@ type LoopOptions struct {
 	Manual bool          // the client does not renew it; see Keepalive
 
 	// Process tells readers where the loop's items run; see ThisProcess. Work sets it by itself, and takes only
-	// the host and the pid from one that is given. Below feature level 4 the loop opens without it.
+	// the host and the pid from one that is given.
 	Process *boardpb.Process
 }
 
@@ -69,8 +72,8 @@ func (b *Board) OpenLoop(ctx context.Context, opts LoopOptions) (*Loop, error) {
 	if nonce == "" {
 		nonce = randomHex(16)
 	}
-	op := &boardpb.LoopOpen{Nonce: nonce, ParentLoop: opts.Parent, TtlMs: wholeMillis(opts.TTL), Label: opts.Label}
-	ans, err := b.submitOpen(ctx, op, opts.Process)
+	op := &boardpb.LoopOpen{Nonce: nonce, ParentLoop: opts.Parent, TtlMs: wholeMillis(opts.TTL), Label: opts.Label, Process: opts.Process}
+	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +127,7 @@ func (b *Board) AttachLoop(id string) *Loop {
 func newLoop(b *Board, id string) *Loop {
 	l := &Loop{b: b, id: id, win: newWindow(), leases: map[*Lease]bool{}, locks: map[string]uint64{}, ended: make(chan struct{}),
 		watches: map[<-chan struct{}]*workWatch{}}
-	l.writes = writes{c: b.c, send: l.apply}
+	l.writes = writes{c: b.c, board: b, send: l.apply}
 	return l
 }
 
@@ -150,7 +153,7 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 	if err != nil {
 		return nil, err
 	}
-	return l.c.strict(refusal(explainUnknownEvent(cmd, ans.result)))
+	return settled(refusal(ans.result))
 }
 
 // submit sends a command under the loop's next seq; work is the context whose end lets
@@ -158,7 +161,7 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (ans answer, _ error) {
 	cmd.Loop = l.id
 	if slices.ContainsFunc(workerlimit.Counted(cmd), l.ignoresClaimLimit) {
-		return l.submitPastClaimLimit(ctx, work, cmd)
+		return l.submitAlone(ctx, work, l.pastClaimLimit(cmd))
 	}
 	if waitOf(cmd) > 0 {
 		ans, err := l.await(ctx, cmd, true, nil)
@@ -174,7 +177,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (ans answ
 		began := time.Now()
 		defer func() { l.c.claims.leave(bytes, time.Since(began), ans) }()
 	}
-	if l.mayShare(ctx, cmd) && !pausesOrExplains(cmd) { // an older cluster would refuse the whole batch
+	if l.mayShare(ctx, cmd) {
 		return l.submitShared(ctx, work, cmd)
 	}
 	return l.submitAlone(ctx, work, cmd)

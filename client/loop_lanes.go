@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -17,7 +18,7 @@ const (
 	forgetTimeout   = 2 * time.Second
 )
 
-// A lane is a series of idempotency keys that one call at a time uses. From feature level 2 on, a
+// A lane is a series of idempotency keys that one call at a time uses. A
 // board remembers only the newest key of a lane and refuses the earlier ones. A client therefore
 // needs as many keys as it has calls at once, however many writes it makes.
 type lane struct {
@@ -156,4 +157,15 @@ func (c *Client) forgetLanes() {
 			}
 		}
 	}
+}
+
+// keyShortage remembers that a board was at its limit of idempotency keys. Work batches and completions that also claim need a key where
+// their parts alone may not. So for a while the client sends the parts at once, and spares each call a refusal.
+type keyShortage struct{ seenAt atomic.Pointer[time.Time] }
+
+func (s *keyShortage) note() { s.seenAt.Store(new(time.Now())) }
+
+func (s *keyShortage) lasts() bool {
+	seenAt := s.seenAt.Load()
+	return seenAt != nil && time.Since(*seenAt) < time.Minute
 }

@@ -21,7 +21,7 @@ import (
 // the leaders it met would one day know none that is left. So a client in use asks a node
 // that just spoke to it for the list of members, beside its calls: at first, after a change
 // of leader, after an endpoint failed, and every membersEvery. An idle one asks nothing.
-// From 0.5.0 on, nodes also announce each change on open sessions and watches, so an idle client keeps one open.
+// Nodes also announce each change on open sessions and watches, so an idle client keeps one open.
 const (
 	membersEvery   = 10 * time.Second
 	membersAgain   = time.Second      // at the earliest; later each time when no list comes,

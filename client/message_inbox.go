@@ -26,7 +26,7 @@ type Letter struct {
 }
 
 // Send posts a transcript message that mentions its recipients, so it is not private. The Result's Version is
-// the number of the message. The cluster must be at feature level 3, and at level 4 for a message to an item or to all.
+// the number of the message.
 func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error) {
 	if len(letter.To) == 0 && letter.ReplyTo == 0 {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "to",
@@ -40,9 +40,6 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 		post.OnParentsDesk = true
 	}
 	res, err := w.send(ctx, &boardpb.Command{UnderItem: letter.Item, Op: &boardpb.Command_Post{Post: post}})
-	if letter.Item != "" && featureMessageFromItem.missingIn(err) {
-		res, err = w.Say(ctx, post) // the cluster is too old to record the sender's item, so send the message without it
-	}
 	// The board's own message speaks of desks, which the sender of a Letter does not deal with.
 	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" {
 		refused.Result.Message = fmt.Sprintf("msg:%d is no message that can be answered", letter.ReplyTo)

@@ -12,7 +12,7 @@ import (
 func TestAWaitForAMessageOutlastsAnOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		ann := b.agent("ann")
 		question := b.send(ann, client.Letter{To: []string{client.Human}, Text: "may I?"})
 		answers := make(chan int)

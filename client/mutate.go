@@ -3,13 +3,10 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/planted"
 )
 
@@ -65,11 +62,11 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 		if err != nil {
 			return nil, err
 		}
-		last, err = lenient(b.setKeepingFiles(ctx, w, key, value, SetOptions{IfVersion: version, Attachments: cur.GetAttachments()}))
-		if err != nil || last.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
-			return b.c.strict(last, err)
+		last, err = w.Set(ctx, key, value, SetOptions{IfVersion: version, Attachments: cur.GetAttachments()})
+		if !errors.Is(err, ErrConflict) {
+			return last, err
 		}
-		for planted.Bug("M15") && n == mutateAttempts-1 && err == nil && last.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
+		for planted.Bug("M15") && n == mutateAttempts-1 && errors.Is(err, ErrConflict) {
 			last, err = w.Set(ctx, key, value, SetOptions{IfVersion: last.Version}) // the bug: over whatever came between
 		}
 	}
@@ -77,27 +74,7 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 	if _, err := w.ReportConflict(ctx, key, last.Version, mutateAttempts); err != nil {
 		return last, err
 	}
-	return b.c.strict(last, nil)
-}
-
-// setKeepingFiles uploads the files of the replaced version again if the cluster wants tickets for them, as it does below feature level 5.
-func (b *Board) setKeepingFiles(ctx context.Context, w writes, key string, value []byte, opts SetOptions) (*boardpb.Result, error) {
-	res, err := w.Set(ctx, key, value, opts)
-	if !featureKeepFiles.missingIn(err) {
-		return res, err
-	}
-	dir, err := os.MkdirTemp("", "raftboard-mutate-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = platform.RemoveAll(dir) }()
-	if err := b.DownloadAll(ctx, fmt.Sprint(key, "@", opts.IfVersion), opts.Attachments, dir, "", TransferOptions{}); err != nil {
-		return nil, err
-	}
-	if opts.Attachments, err = b.UploadDir(ctx, dir, TransferOptions{}); err != nil {
-		return nil, err
-	}
-	return w.Set(ctx, key, value, opts)
+	return settled(last, nil)
 }
 
 // current reads a key for a change of it. A deleted key is named by its last version, so

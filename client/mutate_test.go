@@ -50,7 +50,7 @@ func TestMutateGoesAheadWhenTheCallersBeforeItHang(t *testing.T) {
 		deadline, within time.Duration
 	}{{1, time.Hour, 6 * time.Second}, {20, time.Hour, 31 * time.Second}, {1, 2 * time.Second, 2 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
-			b := clientOfNewNode(t, true).Board("")
+			b := clientOfNewNode(t).Board("")
 			res, err := b.Mutate(t.Context(), "draft", plusOne)
 			ok(t, "the first call", res, err)
 			ctx, stop := context.WithTimeout(t.Context(), c.deadline)
@@ -72,7 +72,7 @@ func TestMutateGoesAheadWhenTheCallersBeforeItHang(t *testing.T) {
 func TestTheCallersOfAFaultTestStillConflict(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := clientOfNewNode(t, true).Board("")
+		b := clientOfNewNode(t).Board("")
 		var callers sync.WaitGroup
 		outcomes := make([]boardpb.Outcome, 5)
 		for i := range outcomes {

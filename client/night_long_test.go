@@ -22,7 +22,6 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The workers use a ride-out and report totals, as programs written for release 0.5.0 do.
 func TestANightOfEightHours(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -69,7 +68,7 @@ func TestANightOfEightHours(t *testing.T) {
 			case calls%40 == 0:
 				return 0, client.PauseWorker(5*time.Second, errors.New("429"))
 			case isBad(n):
-				return 0, errors.New("400")
+				return 0, client.Permanent(errors.New("400"))
 			}
 			tokens = float64(900 + n*37%201)
 			billed[parts[0]] += tokens
@@ -81,7 +80,7 @@ func TestANightOfEightHours(t *testing.T) {
 		defer workers.Wait()
 		defer stop()
 		for _, host := range []string{"good", "gpu", "poor"} {
-			opts := client.WorkOptions{Pattern: "claims/team-*/*", Concurrency: 4, MaxAttempts: 3, RideOut: 30 * time.Minute, TimeLimit: 10 * time.Minute,
+			opts := client.WorkOptions{Pattern: "claims/team-*/*", Concurrency: 4, MaxAttempts: 3, RetryFor: 30 * time.Minute, TimeLimit: 10 * time.Minute,
 				Duration: time.Minute, Loop: client.LoopOptions{Process: &boardpb.Process{Host: host}}}
 			workers.Go(func() {
 				b.wantError(b.agent(host).Work(ctx, opts, func(_ context.Context, l *client.Lease) (client.Done, error) {

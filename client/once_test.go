@@ -90,7 +90,7 @@ func TestT34LostRepliesNeitherDoubleNorLoseAnEffectAcrossALeaderChange(t *testin
 					replayed.Add(1)
 				}
 				key := fmt.Sprintf("claims/f-%d", i)
-				if res, err := l.Post(ctx, key, []byte(`1`)); err != nil || res.Version != 1 {
+				if res, err := l.Set(ctx, key, []byte(`1`), client.SetOptions{}); err != nil || res.Version != 1 {
 					t.Errorf("post %s: %v, %v", key, res, err)
 				}
 				lease, res, err := l.Claim(ctx, key, client.ClaimOptions{Duration: 5 * time.Minute})
@@ -178,7 +178,7 @@ func TestT36OfTwoEqualWritesWithLostRepliesOneIsOkAndTheOtherAConflict(t *testin
 		for i, l := range loops {
 			wg.Go(func() {
 				res, err := l.Set(ctx, "draft", []byte(`"same"`), client.SetOptions{IfVersion: 3})
-				if err != nil {
+				if err != nil && !errors.Is(err, client.ErrConflict) {
 					t.Errorf("set: %v", err)
 				}
 				results[i] = res
@@ -215,12 +215,12 @@ func TestT29AReleaseThatIsLostOrRepeatedNeverTouchesAnothersHold(t *testing.T) {
 		lease := claim(t, ctx, l1, "claims/v", time.Minute)
 		leader := cluster.Leader()
 		cutReplies(cluster, "w1", true, leader)
-		res, err := lease.Release(ctx)
+		res, err := lease.GiveBack(ctx)
 		if ok(t, "release", res, err); !res.Replayed {
 			t.Errorf("the release was answered at once: the test proves nothing")
 		}
 		cutReplies(cluster, "w1", false, leader)
-		if _, err := lease.Release(ctx); !errors.Is(err, client.ErrNoLease) {
+		if _, err := lease.GiveBack(ctx); !errors.Is(err, client.ErrNoLease) {
 			t.Errorf("released again: %v, want no_lease", err)
 		}
 		if isLost(lease) {
@@ -228,7 +228,7 @@ func TestT29AReleaseThatIsLostOrRepeatedNeverTouchesAnothersHold(t *testing.T) {
 		}
 		other := claim(t, ctx, l2, "claims/v", time.Minute)
 		var e *client.Error
-		if _, err := lease.Release(ctx); !errors.Is(err, client.ErrStaleLease) || !errors.As(err, &e) || e.Result.Generation != other.Generation() {
+		if _, err := lease.GiveBack(ctx); !errors.Is(err, client.ErrStaleLease) || !errors.As(err, &e) || e.Result.Generation != other.Generation() {
 			t.Errorf("released after w2 took it: %v, want stale_lease that names generation %d", err, other.Generation())
 		}
 		if _, err := openLoop(t, w3, client.LoopOptions{}).Do(ctx, release("claims/v", other.Generation())); !errors.Is(err, client.ErrNotHolder) {
@@ -241,7 +241,7 @@ func TestT29AReleaseThatIsLostOrRepeatedNeverTouchesAnothersHold(t *testing.T) {
 
 		lapsed := claim(t, ctx, openLoop(t, w1, client.LoopOptions{TTL: time.Hour, Manual: true}), "claims/u", 5*time.Second)
 		time.Sleep(30 * time.Second)
-		if _, err := lapsed.Release(ctx); !errors.Is(err, client.ErrLeaseExpired) && !errors.Is(err, client.ErrNoLease) {
+		if _, err := lapsed.GiveBack(ctx); !errors.Is(err, client.ErrLeaseExpired) && !errors.Is(err, client.ErrNoLease) {
 			t.Errorf("released after expiry: %v, want lease_expired or no_lease", err)
 		}
 		found, _, err := w1.Board("default").Events(ctx, &wirepb.EventsQuery{Kinds: []boardpb.Kind{boardpb.Kind_KIND_RELEASE}}, client.ReadOptions{})
@@ -273,7 +273,7 @@ func TestKV7FourWritersThatConflictReportItAfterThreeRetries(t *testing.T) {
 			version = ok(t, "the rival's set", res, err).Version
 			return []byte(`"mine"`), nil
 		})
-		if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || res.Version != version || res.Author != "w2" {
+		if !errors.Is(err, client.ErrConflict) || res.Version != version || res.Author != "w2" {
 			t.Fatalf("got %v, %v; want the last conflict as a value, version %d by w2", res, err, version)
 		}
 		if attempts != 4 {

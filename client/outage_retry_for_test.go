@@ -24,7 +24,7 @@ func TestUnderRetryForTheIdleSlotsOfAWorkerHoldNoItemUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			t.Log(run.play(t, 6))
+			t.Log(run.play(t))
 		})
 	}
 }

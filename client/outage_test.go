@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
@@ -45,7 +44,7 @@ func untilEmpty(n int) client.WorkOptions {
 
 // patient has the options of the manual's recipes.
 func patient(n int) client.WorkOptions {
-	return client.WorkOptions{Concurrency: n, UntilEmpty: true, RideOut: 30 * time.Minute}
+	return client.WorkOptions{Concurrency: n, UntilEmpty: true, RetryFor: 30 * time.Minute}
 }
 
 func itemKey(n int) string { return fmt.Sprintf("jobs/%04d", n) }
@@ -92,16 +91,15 @@ func troubledRuns() map[string]troubledRun {
 	return map[string]troubledRun{
 		"ten seconds of outage": {items: 60, job: s, outage: [2]time.Duration{1500 * time.Millisecond, 12 * s}, machines: []machine{{opts: patient(16)}}, within: 25 * s},
 		"an outage with two attempts": {items: 60, job: s, outage: [2]time.Duration{1500 * time.Millisecond, 12 * s}, within: 25 * s,
-			machines: []machine{{opts: client.WorkOptions{Concurrency: 16, UntilEmpty: true, RideOut: 30 * m, MaxAttempts: 2}}}},
+			machines: []machine{{opts: client.WorkOptions{Concurrency: 16, UntilEmpty: true, RetryFor: 30 * m, MaxAttempts: 2}}}},
 		"an outage from the start": {items: 30, job: s, outage: [2]time.Duration{0, 10 * s}, machines: []machine{{opts: patient(4)}}, within: 30 * s},
 		"twenty minutes of outage": {items: 100, job: s, outage: [2]time.Duration{3 * s, 20 * m}, machines: []machine{{opts: patient(4)}, {opts: patient(1)}}, within: 22 * m},
 		"an outage of many small workers": {items: 40, job: s, outage: [2]time.Duration{1500 * time.Millisecond, 12 * s}, within: 30 * s,
 			machines: slices.Repeat([]machine{{opts: patient(1)}}, 12)},
-		"an outage in batches":                 {items: 200, job: s, outage: [2]time.Duration{2 * s, m}, machines: []machine{{opts: patient(2), batch: 8}}, within: 2 * m},
-		"an outage without the option":         {items: 200, job: 2 * s, outage: [2]time.Duration{m, 100 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 4}}}, within: 3 * m},
-		"an outage in a trickle":               {items: 6, every: m, job: s, outage: [2]time.Duration{30 * s, 200 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 2, RideOut: 30 * m}}}, within: 310 * s},
-		"bad items in a trickle":               {items: 10, every: 10 * s, job: s, bad: func(n int) bool { return n != 0 && n != 8 }, machines: []machine{{}}, within: 97 * s, check: doneBy(84*s, 8)},
-		"an outage that outlasts the ride-out": {items: 30, bad: itemsBetween(0, 30), machines: []machine{{opts: client.WorkOptions{Concurrency: 4, RideOut: m}}}, within: 70 * s},
+		"an outage in batches":         {items: 200, job: s, outage: [2]time.Duration{2 * s, m}, machines: []machine{{opts: patient(2), batch: 8}}, within: 2 * m},
+		"an outage without the option": {items: 200, job: 2 * s, outage: [2]time.Duration{m, 100 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 4}}}, within: 3 * m},
+		"an outage in a trickle":       {items: 6, every: m, job: s, outage: [2]time.Duration{30 * s, 200 * s}, machines: []machine{{opts: client.WorkOptions{Concurrency: 2, RetryFor: 30 * m}}}, within: 6 * m},
+		"bad items in a trickle":       {items: 10, every: 10 * s, job: s, bad: func(n int) bool { return n != 0 && n != 8 }, machines: []machine{{}}, within: 97 * s, check: doneBy(84*s, 8)},
 		"a machine over its quota": {items: 60, job: s, within: 20 * s, check: whoShows(5*s, func(p *wirepb.ProcessRow) bool { return p.RestsMs > 3_500_000 }),
 			machines: []machine{{opts: untilEmpty(4)}, {opts: untilEmpty(4), job: func(*client.Lease, time.Duration) error { return client.PauseWorker(time.Hour, errors.New("429")) }}}},
 		"a quota in batches": {items: 60, job: s, within: 12 * s, machines: []machine{{opts: untilEmpty(2), batch: 4},
@@ -134,7 +132,7 @@ func troubledRuns() map[string]troubledRun {
 			}
 			return nil
 		}}}},
-		"a bad block in the middle":  {items: 300, job: s, bad: itemsBetween(100, 160), machines: []machine{{opts: patient(4)}}, within: 70 * s},
+		"a bad block in the middle":  {items: 300, job: s, bad: itemsBetween(100, 160), machines: []machine{{opts: untilEmpty(4)}}, within: 70 * s},
 		"a bad block at the end":     {items: 300, job: s, bad: itemsBetween(240, 300), machines: []machine{{opts: untilEmpty(2)}, {opts: untilEmpty(2)}}, within: 75 * s},
 		"a command that never works": {items: 100, bad: itemsBetween(0, 100), machines: []machine{{opts: untilEmpty(4)}, {opts: untilEmpty(1)}}, within: 6 * s},
 		"the same with idle slots":   {items: 10, bad: itemsBetween(0, 10), machines: []machine{{opts: untilEmpty(32)}}, within: 7 * s},
@@ -152,7 +150,7 @@ func troubledRuns() map[string]troubledRun {
 				}
 				return nil
 			}}}},
-		"jobs that poll": {items: 40, job: s, bad: itemsBetween(10, 13), within: 80 * s, machines: []machine{{opts: patient(4), job: func(l *client.Lease, at time.Duration) error {
+		"jobs that poll": {items: 40, job: s, bad: itemsBetween(10, 13), within: 80 * s, machines: []machine{{opts: untilEmpty(4), job: func(l *client.Lease, at time.Duration) error {
 			if at < m {
 				return client.RetryAfter(5*s, errors.New("not yet"))
 			}
@@ -166,30 +164,18 @@ func TestTroubleOutsideAnItemDoesNotParkIt(t *testing.T) {
 	for name, run := range troubledRuns() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			t.Log(run.play(t, 5))
+			t.Log(run.play(t))
 		})
 	}
 }
 
-func TestScatteredBadItemsCostAtMostATenthMoreThanAtLevel4(t *testing.T) {
-	t.Parallel()
-	for i, fleet := range [][]machine{{{opts: untilEmpty(32)}}, {{opts: patient(32)}}, {{opts: patient(8)}, {opts: patient(1)}}, {{opts: patient(2), batch: 16}}} {
-		order := rand.New(rand.NewPCG(uint64(i), 0)).Perm(1000)
-		run := troubledRun{items: 1000, job: 2 * time.Second, bad: func(n int) bool { return order[n] < 50 }, machines: fleet, within: 10 * time.Minute}
-		before, now := run.play(t, 4), run.play(t, 5)
-		if t.Logf("fleet %d: %v and %v", i, before, now); now > before*11/10 {
-			t.Fail()
-		}
-	}
-}
-
 // play returns the virtual time until every item is done or parked.
-func (r troubledRun) play(t *testing.T, level uint32) (took time.Duration) {
+func (r troubledRun) play(t *testing.T) (took time.Duration) {
 	if r.bad == nil {
 		r.bad = itemsBetween(0, 0)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, level, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		var items []*boardpb.Item
 		for n := range r.items {
 			items = append(items, &boardpb.Item{Key: itemKey(n), DelayMs: int64(n) * r.every.Milliseconds()})

@@ -125,7 +125,7 @@ func (w writes) ReopenPhase(ctx context.Context, phase string) (*boardpb.Result,
 }
 
 // LockPhase takes the lock of a phase for this loop; duration 0 is 30 minutes. Keepalives of
-// the loop renew it. Held by another, or not ready, is an outcome.
+// the loop renew it. The error may be ErrHeld or ErrNotReady.
 func (l *Loop) LockPhase(ctx context.Context, phase string, duration time.Duration) (*boardpb.Result, error) {
 	leave, err := l.gate.enter(ctx, claiming, "phase:"+phase)
 	if err != nil {
@@ -134,7 +134,7 @@ func (l *Loop) LockPhase(ctx context.Context, phase string, duration time.Durati
 	defer leave()
 	op := &boardpb.PhaseLock{Phase: phase, DurationMs: millis(duration)}
 	res, err := l.send(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}})
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
+	if err == nil {
 		l.mu.Lock()
 		l.locks[phase] = res.Generation
 		l.mu.Unlock()
@@ -247,7 +247,7 @@ func (b *Board) Phases(ctx context.Context, after string, limit uint32, opts Rea
 
 // ResolvePhase says what becomes of data that met a conflict: merge, local, remote or escalate.
 // VersionSeen is the version that the conflict was with; if there is another one by now, the
-// outcome is a conflict again. Escalated is an outcome: a supervisor decides, and until then only
+// outcome is a conflict again. With ErrEscalated, a supervisor decides, and until then only
 // a supervisor changes the keys that overlap. The Result's Field is the id of the conflict.
 func (w writes) ResolvePhase(ctx context.Context, resolve *boardpb.PhaseResolve) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseResolve{PhaseResolve: resolve}})

@@ -39,7 +39,7 @@ func TestAPhaseIsReadOnceItIsCompletedAndItsLockOutlivesALeader(t *testing.T) {
 		dead := cluster.Leader()
 		cluster.Kill(dead)
 		res, err = l2.WritePhase(ctx, phaseWrite(`{"b":1}`, 0))
-		if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_HELD || res.Holder != "w1" || res.ExpiresTMs == 0 {
+		if !errors.Is(err, client.ErrHeld) || res.Holder != "w1" || res.ExpiresTMs == 0 {
 			t.Errorf("write of another: %v, %v; want held by w1", res, err)
 		}
 		began := time.Now()
@@ -164,12 +164,12 @@ func TestAnEscalatedConflictSurvivesTheLeader(t *testing.T) {
 		mine := &boardpb.PhaseResolve{Phase: "p", Local: []byte(`{"verdict":"tune"}`), VersionRead: &zero, VersionSeen: 1,
 			Strategy: boardpb.PhaseStrategy_PHASE_STRATEGY_ESCALATE}
 		raised, err := b.ResolvePhase(once, mine)
-		if err != nil || raised.Outcome != boardpb.Outcome_OUTCOME_ESCALATED {
+		if !errors.Is(err, client.ErrEscalated) {
 			t.Fatalf("escalate: %v, %v", raised, err)
 		}
 		cluster.Kill(cluster.Leader())
 		again, err := b.ResolvePhase(once, mine)
-		if err != nil || !again.Replayed || again.Field != raised.Field || again.Outcome != raised.Outcome {
+		if !errors.Is(err, client.ErrEscalated) || !again.Replayed || again.Field != raised.Field || again.Outcome != raised.Outcome {
 			t.Errorf("raised %v, again %v, %v", raised, again, err)
 		}
 		open, _, err := a.PhaseConflicts(ctx, &wirepb.ConflictsQuery{Phase: "p"}, client.ReadOptions{})
@@ -212,7 +212,7 @@ func TestAuditAndDataAgreeWhateverIsKilled(t *testing.T) {
 				wrote := 0
 				for i := range 40 {
 					res, err := l.WritePhase(ctx, phaseWrite(fmt.Sprintf(`{"w%d":%d,"all":%d}`, w, i, 100*w+i), read))
-					if err != nil {
+					if err != nil && !errors.Is(err, client.ErrConflict) {
 						t.Errorf("writer %d: %v", w, err)
 						break
 					}

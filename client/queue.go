@@ -10,7 +10,7 @@ import (
 
 // Enqueue posts up to 256 items in one commit, each with its priority, delay and prerequisites. It
 // posts all of them or none, and Result.FailedOp names the item that was refused. For a longer list, use
-// [Board.PostAll]. The cluster must be at feature level 2.
+// [Board.PostAll].
 func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
 	leave, err := w.c.admitPost(ctx)
 	if err != nil {
@@ -28,11 +28,7 @@ func (b *Board) Queue(ctx context.Context, pattern string, opts ReadOptions) (*w
 
 // QueueWithSums is Queue, and also adds up what the jobs have counted in all attempts at the items that are on the board.
 func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
-	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Sums: true}, opts)
-	if featureQueueSums.missingIn(err) {
-		return b.Queue(ctx, pattern, opts)
-	}
-	return queue, at, err
+	return b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Sums: true}, opts)
 }
 
 // QueueWithFeeders is Queue, and also counts the feeders: unfinished items whose completion makes triggers post items of the pattern.
@@ -40,11 +36,7 @@ func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOpti
 // items cannot prolong its wait.
 func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefore uint64, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	own := cmp.Or(b.itemIn(ctx, jobKey{}), b.itemIn(ctx, underItemKey{}))
-	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Feeders: &wirepb.FeedersQuery{PostedBefore: postedBefore, UnderItem: own}}, opts)
-	if featureQueueFeeders.missingIn(err) {
-		return b.Queue(ctx, pattern, opts)
-	}
-	return queue, at, err
+	return b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Feeders: &wirepb.FeedersQuery{PostedBefore: postedBefore, UnderItem: own}}, opts)
 }
 
 func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {

@@ -140,9 +140,6 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 // readUnawaited returns a Result that says why no job is going to use the answer, or nil if there is no such warning.
 func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
-	if featureWaitsQuery.missingIn(err) { // such a cluster has no waits
-		return nil, nil
-	}
 	return waits.GetUnawaited(), err
 }
 
@@ -154,7 +151,7 @@ func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, gener
 		{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.key, Generation: generation, Result: a.value}}},
 	}}
 	err = a.b.withLoop(ctx, "answer", func(ctx context.Context, loop *Loop) (err error) {
-		res, err = requireOK(loop.Do(ctx, &boardpb.Command{TakesAttachments: item.HasAttachments, Op: &boardpb.Command_Txn{Txn: txn}}))
+		res, err = loop.Do(ctx, &boardpb.Command{TakesAttachments: item.HasAttachments, Op: &boardpb.Command_Txn{Txn: txn}})
 		return err
 	})
 	if refused, is := errors.AsType[*Error](err); is {

@@ -33,7 +33,7 @@ func (b *Board) LendBudget(ctx context.Context, awaited *wirepb.QueueAnswer) err
 	for _, row := range answer.GetRules() {
 		isSameRule := func(other *wirepb.RuleRow) bool { return other.Rule.Pattern == row.Rule.Pattern }
 		if waitsForRunningJobs(row) && slices.ContainsFunc(awaited.Rules, isSameRule) {
-			_, err = requireOK(b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LendBudget{LendBudget: &boardpb.LendBudget{Key: own}}}))
+			_, err = b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LendBudget{LendBudget: &boardpb.LendBudget{Key: own}}})
 			break
 		}
 	}

@@ -44,7 +44,7 @@ type PostAllOptions struct {
 	Progress func(Posted)
 	// Child marks the items as children of a job. That is the job of ctx, or else the job for which a worker has started this
 	// process. Retention does not remove children until the job's own item has ended, so the job can post them in every attempt, and
-	// wait for them with [Lease.WaitFor]. Child is refused outside a job, and needs feature level 6.
+	// wait for them with [Lease.WaitFor]. Child is refused outside a job.
 	Child bool
 }
 
@@ -54,7 +54,7 @@ type Posted struct {
 	Existing       int // posted before, and left as they were
 	Different      int // existing items whose value on the board is not the list's
 	FirstDifferent int // the index of the first one that PostAll met, if Different is above 0
-	// Restored counts the existing items whose input the board had dropped while it was below feature level 3, and that have their
+	// Restored counts the existing items whose input a board of an early release had dropped, and that have their
 	// input again now.
 	Restored int
 }
@@ -68,8 +68,6 @@ type Posted struct {
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
 // An item that exists with another value is not an error, so look at Posted.Different.
-//
-// The cluster must be at feature level 2, or at level 3 if an item has After or Assignee.
 func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
 	return b.PostFunc(ctx, len(items), func(i int) (*boardpb.Item, error) { return items[i], nil }, opts)
 }
@@ -195,13 +193,8 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 	}
 	unsent := list.order[min(sent, len(list.order)):]
-	belowLevel3 := isBelowLevel3(board)
 	for _, i := range unsent {
 		key := list.keys.Key(i)
-		if belowLevel3 && (len(list.after(i)) > 0 || list.assigned[i]) {
-			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes, or post the item without them",
-				"%s has an assignee or after entries, which need feature level 3", key)
-		}
 		for n, need := range list.waits[i].entries {
 			// The entries are first the item's needs, and then its after entries.
 			after := n >= len(list.needs(i))
@@ -290,7 +283,7 @@ func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {
 func enqueueWhenRoom(ctx context.Context, w writes, op *boardpb.Enqueue, wait time.Duration) (*boardpb.Result, int, error) {
 	deadline := time.Now().Add(wait)
 	for try := 0; ; try++ {
-		res, err := requireOK(w.Enqueue(ctx, op))
+		res, err := w.Enqueue(ctx, op)
 		left := time.Until(deadline)
 		if !errors.Is(err, ErrLimitBoardBytes) || left <= 0 && len(op.Items) == 1 {
 			return res, len(op.Items), err

@@ -51,7 +51,6 @@ type backlog struct {
 	waits      []*waitsFor                      // the prerequisites of each item
 	bytes      []uint32                         // how much room each item takes on the board
 	valueBytes []uint32                         // the length of each item's value
-	assigned   []bool                           // whether each item has an assignee
 	needed     keyset.Set                       // the keys that items wait for
 	dependents []uint32                         // how many items wait for each key of needed
 	order      []int                            // indexes, prerequisites first
@@ -71,7 +70,7 @@ const groupHint = "split them into groups, and put an item for each group in bet
 
 func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, error) {
 	l := &backlog{item: itemAt, waits: slices.Repeat([]*waitsFor{{}}, count),
-		bytes: make([]uint32, count), valueBytes: make([]uint32, count), assigned: make([]bool, count)}
+		bytes: make([]uint32, count), valueBytes: make([]uint32, count)}
 	for i := range count {
 		item, err := itemAt(i)
 		if err != nil {
@@ -100,7 +99,6 @@ func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, e
 				"%s has %d bytes, and a request holds at most %d", key, size, maxItemBytes)
 		}
 		l.bytes[i] = uint32(itemBytes(item))
-		l.assigned[i] = item.Assignee != ""
 		l.valueBytes[i] = uint32(len(item.Value))
 	}
 	return l, l.sort()

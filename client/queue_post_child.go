@@ -13,8 +13,8 @@ import (
 )
 
 // Enqueue posts up to 256 items in one commit, each with its priority, delay and prerequisites. It posts all of them or none,
-// and Result.FailedOp names the item that was refused. For a longer list, use [Board.PostAll]. The cluster must be at
-// feature level 2. With Children and no Fence, the parent is found as for PostAllOptions.Child.
+// and Result.FailedOp names the item that was refused. For a longer list, use [Board.PostAll].
+// With Children and no Fence, the parent is found as for PostAllOptions.Child.
 func (b *Board) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
 	if !op.GetChildren() || op.Fence != nil {
 		return b.writes.Enqueue(ctx, op)

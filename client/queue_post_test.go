@@ -77,7 +77,7 @@ func TestAnInterruptedPostAllRepeatsPurgedItemsOnlyWhenItStartsAfresh(t *testing
 			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 			c := dial(t, cluster, "orc", cluster.Addrs()...)
 			b, loop, items := c.Board("default"), openLoop(t, c, client.LoopOptions{}), numberedItems(300)
-			res, err := b.Post(t.Context(), "claims/setup", []byte("1"))
+			res, err := b.Set(t.Context(), "claims/setup", []byte("1"), client.SetOptions{})
 			ok(t, "post", res, err)
 			echoItems(t, loop, 1)
 			if !afresh {

@@ -28,7 +28,7 @@ type PostToOptions struct {
 // A call that is sent again, after a failover or under [WithIdempotencyKey], posts once and returns the same keys.
 //
 // A job that runs again does not repeat the posts of its earlier attempts: it gets their keys, and the Result's tally counts
-// them as existing. The board remembers them for as long as the job's steps, which need feature level 5; see [Lease.Step].
+// them as existing. The board remembers them for as long as the job's steps; see [Lease.Step].
 // The job is that of ctx, or else the one for which a worker has started this process. In a batch, pass the [Lease.Context] of one
 // item.
 func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item, opts PostToOptions) ([]string, *boardpb.Result, error) {
@@ -163,9 +163,9 @@ func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardp
 	onBoardOfJob := p.loop != nil && p.loop.b.c == p.b.c && p.loop.b.name == p.b.name
 	if onBoardOfJob {
 		op.Fence = p.lease // the board then takes the items only while the job holds its lease
-		return requireOK(p.loop.Enqueue(ctx, op))
+		return p.loop.Enqueue(ctx, op)
 	}
-	return requireOK(p.b.Enqueue(ctx, op))
+	return p.b.Enqueue(ctx, op)
 }
 
 // replay handles a repeat of PostTo under the caller's idempotency key. The repeat has generated new names, so the board has

@@ -155,7 +155,7 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 func (p *namedPost) store(ctx context.Context) error {
 	value, _ := json.Marshal(postRecord{First: p.first.String(), Posted: p.posted}) // a string and a bool cannot fail
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}
-	_, err := requireOK(p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}}))
+	_, err := p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
 	return err
 }
 
@@ -171,7 +171,7 @@ func (p *namedPost) repeatChildren(ctx context.Context, count int) error {
 		for i := first; i < min(count, first+leaseinfo.MaxRepeatedChildren); i++ {
 			op.Items = append(op.Items, p.key(i))
 		}
-		_, err := requireOK(p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_RepeatChildren{RepeatChildren: op}}))
+		_, err := p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_RepeatChildren{RepeatChildren: op}})
 		if p.leaveDoneJob(ctx, err) {
 			return nil
 		}

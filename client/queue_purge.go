@@ -10,7 +10,7 @@ import (
 // PurgeOptions are the options of Purge. The zero value removes all done items with their results.
 type PurgeOptions struct {
 	Parked      bool          // remove parked items instead of done ones
-	Cancelled   bool          // remove cancelled items instead of done ones; it needs feature level 3
+	Cancelled   bool          // remove cancelled items instead of done ones
 	OlderThan   time.Duration // since the item ended, or since the result was written
 	KeepResults bool          // leave results and partial work that have keys of their own
 	DryRun      bool          // only count
@@ -31,7 +31,7 @@ type Purged struct {
 // Purge works in several bounded commands, so other writes go on meanwhile. After an error, Purged counts the
 // commands that were acknowledged, and a second call removes the rest.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 2.
+// The caller must be an orchestrator or an operator.
 func (b *Board) Purge(ctx context.Context, pattern string, opts PurgeOptions) (Purged, error) {
 	state := boardpb.LeaseState_LEASE_STATE_DONE
 	if opts.Parked && opts.Cancelled {
@@ -46,7 +46,7 @@ func (b *Board) Purge(ctx context.Context, pattern string, opts PurgeOptions) (P
 		for after := ""; ; {
 			op := &boardpb.Purge{Pattern: pattern, State: state, OlderThanMs: opts.OlderThan.Milliseconds(), After: after,
 				DryRun: opts.DryRun, KeepResults: opts.KeepResults, Cancelled: opts.Cancelled}
-			res, err := requireOK(loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}}))
+			res, err := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
 			if err != nil {
 				return err
 			}

@@ -245,25 +245,12 @@ func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[compl
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
 	items := map[completion]*wirepb.ItemResult{}
-	collect := func(q *wirepb.ResultsQuery) error {
-		for page, err := range f.b.ResultPages(ctx, q, ReadOptions{}) {
-			if err != nil {
-				return err
-			}
-			for _, item := range page.GetItems() {
-				items[completionOf(item)] = item
-			}
+	for page, err := range f.b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys}, ReadOptions{}) {
+		if err != nil {
+			return items, err
 		}
-		return nil
-	}
-	err := collect(&wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys})
-	if !featureResultsByKeys.missingIn(err) {
-		return items, err
-	}
-	// The node is too old for a query by keys, so ask for each key on its own.
-	for _, key := range keys {
-		if err := collect(&wirepb.ResultsQuery{Pattern: key}); err != nil {
-			return nil, err
+		for _, item := range page.GetItems() {
+			items[completionOf(item)] = item
 		}
 	}
 	return items, nil

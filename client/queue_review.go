@@ -27,8 +27,7 @@ func (l *Lease) CompleteAfter(ctx context.Context, ops []*boardpb.TxnOp, done Do
 	l.noteResult(done)
 	withCompletion := append(slices.Clip(ops), &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: op}})
 	res, err := l.loop.Txn(ctx, nil, withCompletion)
-	accepted := err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK
-	if accepted && res.Results[len(ops)].Field != boardpb.FieldOffered {
+	if err == nil && res.Results[len(ops)].Field != boardpb.FieldOffered {
 		// Record that the attempt has already ended, so that Work and Finish report it as done.
 		l.elsewhere.Store(new(l.attemptWith(AttemptDone, nil)))
 		l.finish()

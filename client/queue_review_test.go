@@ -12,7 +12,7 @@ import (
 func TestCompleteAfterEndsTheLeaseOnlyIfTheCompletionCounts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 4, jobSettings(0, 0)), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0)), t.Context()
 		b.postAll(&boardpb.Item{Key: "jobs/a"})
 		lease := claim(t, ctx, b.loop(), "jobs/a", 0)
 		for _, c := range []struct {
@@ -24,7 +24,7 @@ func TestCompleteAfterEndsTheLeaseOnlyIfTheCompletionCounts(t *testing.T) {
 				{Op: &boardpb.TxnOp_Review{Review: &boardpb.Review{Key: "jobs/a", Generation: 1, Step: c.step}}},
 				{Op: &boardpb.TxnOp_MovePointer{MovePointer: &boardpb.MovePointer{Name: "tip", From: []byte(c.from), To: []byte("1")}}},
 			}, client.Done{Result: []byte("7")}, nil)
-			if synctest.Wait(); err != nil || b.counts().Done != c.done || (lease.Context().Err() != nil) != (c.done > 0) {
+			if synctest.Wait(); (err != nil) != (c.from == "2") || b.counts().Done != c.done || (lease.Context().Err() != nil) != (c.done > 0) {
 				t.Fatalf("%+v: %v, %v; the lease's context has %v", c, res, err, lease.Context().Err())
 			}
 		}

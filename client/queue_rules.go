@@ -11,8 +11,7 @@ import (
 // within a time, gives them budgets or fair turns, or says that more of them are coming. What op leaves out stays as it is.
 // Result.Tally.Changed is 0 if the rule was like that already.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 3, or 5 for budgets
-// and fair turns, or 6 for the estimates in PerJob. Only an operator changes a budget that an operator has set, or its estimate.
+// The caller must be an orchestrator or an operator. Only an operator changes a budget that an operator has set, or its estimate.
 func (w writes) SetQueue(ctx context.Context, op *boardpb.QueueSet) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
 }

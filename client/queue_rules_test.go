@@ -23,7 +23,7 @@ func TestClaimsWaitForRulesOnTheBoardAndWhenTheyMustPoll(t *testing.T) {
 	t.Parallel()
 	for _, polls := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/paused", "jobs/run-1", "jobs/run-2", "jobs/rate-1", "jobs/rate-2", "jobs/open-1"), t.Context()
+			b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/paused", "jobs/run-1", "jobs/run-2", "jobs/rate-1", "jobs/rate-2", "jobs/open-1"), t.Context()
 			b.enqueue(&boardpb.Item{Key: "jobs/assigned", Assignee: "bob", DelayMs: 60_000})
 			b.enqueue(&boardpb.Item{Key: "jobs/cancelled", DelayMs: 60_000})
 			l := b.loop()
@@ -64,7 +64,7 @@ func TestClaimsWaitForRulesOnTheBoardAndWhenTheyMustPoll(t *testing.T) {
 				if field == "assigned" {
 					inTime = got.after < time.Second
 				}
-				if got.err != nil || got.res.Field != field || (got.lease != nil) != (field == "") || !inTime {
+				if (got.err == nil) != (field == "") || got.res.GetField() != field || (got.lease != nil) != (field == "") || !inTime {
 					t.Errorf("%s, polling %v: after %v: %v, %v", key, polls, got.after, got.res, got.err)
 				}
 			}
@@ -75,7 +75,7 @@ func TestClaimsWaitForRulesOnTheBoardAndWhenTheyMustPoll(t *testing.T) {
 func TestUntilEmptyWaitsThroughAPauseAndForAnOpenQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		b.enqueue(&boardpb.Item{Key: "jobs/theirs", Assignee: "bob"})
 		b.rule(&boardpb.QueueSet{Pattern: "jobs/*", Paused: new(true)})
 		rules, _, err := b.Rules(t.Context(), "", client.ReadOptions{})
@@ -105,7 +105,7 @@ func TestAWorkerWithQuickJobsStopsAtItsBudget(t *testing.T) {
 		for i := range 150 {
 			keys = append(keys, fmt.Sprint("jobs/", i))
 		}
-		b := newJobBoard(t, 1, state.Level5, jobSettings(0, 0), keys...)
+		b := newJobBoard(t, 1, jobSettings(0, 0), keys...)
 		b.rule(&boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(5.0)}}})
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -63,19 +61,13 @@ func (b *Board) Dump(ctx context.Context, namespace string, limit uint32, after 
 // of tokens, between fence tags. The text is what other agents say: it belongs into a
 // user's or a tool's message, never into a system prompt. Empty means nothing to show.
 //
-// In a worker, set the query's Job to [Lease.Job]. The view then has what the worker's other jobs wrote.
-// Under WorkOptions.Strict, the job's context does that for you.
+// In a job, pass the job's context. The view then also has what the worker's other jobs wrote.
 func (b *Board) View(ctx context.Context, q *wirepb.ViewQuery, opts ReadOptions) (*wirepb.ViewAnswer, Read, error) {
 	if q == nil {
 		q = &wirepb.ViewQuery{}
 	}
-	q = b.forStrictJob(ctx, q)
+	q = b.forJob(ctx, q)
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_View{View: q}})
-	if q.Job != nil && featureViewForJob.missingIn(err) {
-		q = proto.CloneOf(q)
-		q.Job, q.Mine = nil, true // a node before 0.5.0 cannot tell jobs apart, and too much is better than too little
-		return b.View(ctx, q, opts)
-	}
 	return resp.GetView(), at, err
 }
 
@@ -199,7 +191,7 @@ func (c *Client) admin(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resu
 	if err != nil {
 		return nil, err
 	}
-	return c.strict(refusal(ans.result))
+	return settled(refusal(ans.result))
 }
 
 // CreateBoard makes a board; nil settings are the default table and limits. ErrExists,

@@ -9,7 +9,7 @@ import (
 )
 
 // Find ranks what the board holds by some words: appended entries, current values, inputs, results, messages and
-// shared files. The snippets are others' text, so quote them before a model reads them. It needs nodes of 0.4.0.
+// shared files. The snippets are others' text, so quote them before a model reads them.
 func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions) (*wirepb.FindAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Find{Find: cmp.Or(q, &wirepb.FindQuery{})}})
 	return resp.GetFind(), at, err
@@ -26,7 +26,7 @@ func isLongRead(req *wirepb.ReadRequest) bool {
 const gatewaySearchTime = 45 * time.Second
 
 // Search filters keys and items by a substring, status, holder or failure. It returns no values and records no reads, unless the
-// query asks for Previews. A node before 0.3.0 refuses Previews and Failure. To rank by words, use [Board.Find].
+// query asks for Previews. To rank by words, use [Board.Find].
 func (b *Board) Search(ctx context.Context, q *wirepb.SearchQuery, opts ReadOptions) (*wirepb.SearchAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Search{Search: q}})
 	return resp.GetSearch(), at, err

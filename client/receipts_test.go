@@ -124,7 +124,7 @@ func TestEveryWayOfBeingShownWhatAnotherWroteLeavesAReceipt(t *testing.T) {
 		}
 		// A value in the way of a write.
 		res, err := board("w2").Set(ctx, "draft", []byte(`2`), client.SetOptions{})
-		if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || len(res.Value) == 0 {
+		if !errors.Is(err, client.ErrConflict) || len(res.Value) == 0 {
 			t.Fatalf("a set of what is there: %v, %v", res, err)
 		}
 		want(t, w1, "draft", "w2 1")
@@ -134,7 +134,7 @@ func TestEveryWayOfBeingShownWhatAnotherWroteLeavesAReceipt(t *testing.T) {
 		ok(t, "define", res, err)
 		zero := uint64(0)
 		for n, by := range []*client.Board{orc, board("orc2")} {
-			if _, err = by.WritePhase(ctx, &boardpb.PhaseWrite{Phase: "p", Patch: fmt.Appendf(nil, `{"a":%d}`, n), VersionRead: &zero}); err != nil {
+			if _, err = by.WritePhase(ctx, &boardpb.PhaseWrite{Phase: "p", Patch: fmt.Appendf(nil, `{"a":%d}`, n), VersionRead: &zero}); err != nil && !errors.Is(err, client.ErrConflict) {
 				t.Fatal(err)
 			}
 		}

@@ -31,8 +31,7 @@ func (c *Client) RestoreBoard(name string) *Restorer {
 }
 
 // Record brings one record; the head of the board is the first. At most 256 KiB and a record
-// are in memory. ErrWrongState says that the cluster no longer has what was brought before, and
-// ErrTooLarge, below feature level 3, that it is more than 2 GiB.
+// are in memory. ErrWrongState says that the cluster no longer has what was brought before.
 func (r *Restorer) Record(ctx context.Context, record *boardpb.SnapshotRecord) error {
 	if _, err := protodelim.MarshalTo(&r.buf, record); err != nil {
 		return err

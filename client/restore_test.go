@@ -33,7 +33,7 @@ func TestARestoredBoardIsAnotherIncarnation(t *testing.T) {
 			res, err := b.Append(ctx, fmt.Sprintf("facts/%d", i), fmt.Appendf(nil, `%q`, strings.Repeat("x", 30_000)), client.AppendOptions{})
 			ok(t, "append", res, err)
 		}
-		res, err := l.Post(ctx, "claims/gg", []byte(`"work"`))
+		res, err := l.Set(ctx, "claims/gg", []byte(`"work"`), client.SetOptions{})
 		ok(t, "post", res, err)
 		lease := claim(t, ctx, l, "claims/gg", time.Minute)
 		var file bytes.Buffer

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -84,7 +83,7 @@ func (r retriedRun) play(t *testing.T) *providerCalls {
 func (r retriedRun) post(t *testing.T) *jobBoard {
 	settings := jobSettings(0, 0)
 	settings.Namespaces[0].Pattern = "jobs/**"
-	b := newJobBoard(t, 1, fsm.MaxLevel, settings)
+	b := newJobBoard(t, 1, settings)
 	if r.fair {
 		b.rule(&boardpb.QueueSet{Pattern: "jobs/**", Fair: new(true)})
 	}

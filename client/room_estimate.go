@@ -32,7 +32,7 @@ type Fit struct {
 	OverBoard  bool   // they do not fit, even if the board drops every old version
 
 	Memory     uint64  // that they take of the cluster's memory budget
-	MemoryLeft *uint64 // of that budget; nil below feature level 3
+	MemoryLeft *uint64 // of that budget
 	DiskLeft   *uint64 // of the cluster's disk budget, of which they take Bytes; nil without one
 	OverBudget bool    // they do not fit into one of the two budgets
 	OverDisk   bool    // that one is the disk budget

@@ -32,7 +32,7 @@ func TestNoCallerWaitsMuchLongerThanTheElectionAfterALeaderIsKilled(t *testing.T
 					all.Go(func() {
 						ctx, cancel := context.WithTimeout(t.Context(), patience)
 						defer cancel()
-						if _, err := loop.Post(ctx, fmt.Sprint("claims/", round, "-", caller), []byte("{}")); err != nil {
+						if _, err := loop.Set(ctx, fmt.Sprint("claims/", round, "-", caller), []byte("{}"), client.SetOptions{}); err != nil {
 							t.Error(err)
 						}
 					})

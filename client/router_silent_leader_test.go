@@ -49,7 +49,7 @@ func TestAWriteOutlastsASilentLeaderByLittle(t *testing.T) {
 					cluster.WaitReady()
 					leader, follower := cluster.Leader(), cluster.Follower()
 					write := func(key string) {
-						res, err := loop.Post(ctx, key, []byte("{}"))
+						res, err := loop.Set(ctx, key, []byte("{}"), client.SetOptions{})
 						ok(t, key, res, err)
 					}
 					if test.forwarded {
@@ -121,7 +121,7 @@ func TestTheClientStaysWithALeaderThatIsOnlySlow(t *testing.T) {
 		t.Cleanup(func() { _ = c.Close() })
 		loop, disk := openLoop(t, c, client.LoopOptions{}), cluster.Members[cluster.Leader()].Disk
 		disk.Break(nodetest.Fault{Slow: 700 * time.Millisecond})
-		res, err := loop.Post(background(t), "claims/a", []byte("{}"))
+		res, err := loop.Set(background(t), "claims/a", []byte("{}"), client.SetOptions{})
 		ok(t, "post", res, err)
 		disk.Break(nodetest.Fault{})
 	})
@@ -157,7 +157,7 @@ func TestImpatientCallersFindTheSuccessorAsSoon(t *testing.T) {
 					callers.Go(func() {
 						for done := false; !done && time.Since(began) < 10*time.Second; time.Sleep(ms) {
 							try, cancel := context.WithTimeout(ctx, 500*ms-time.Duration(i)*25*ms)
-							_, err := loops[i%len(loops)].Post(try, fmt.Sprintf("claims/%d-%d", i, gaps[i]), []byte("{}"))
+							_, err := loops[i%len(loops)].Set(try, fmt.Sprintf("claims/%d-%d", i, gaps[i]), []byte("{}"), client.SetOptions{})
 							cancel()
 							done, gaps[i] = err == nil, time.Since(began)
 						}

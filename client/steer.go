@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/fsm/leaseinfo"
@@ -22,8 +20,7 @@ type Selection struct {
 	// Pattern selects the matching items. Those that cannot be changed are left out, and Steered counts them. If Pattern is a single
 	// key that cannot be changed, the call is refused instead.
 	Pattern string
-	// Keys can be given instead of a pattern. They are sent in parts of 1,024, and below feature level 4, workers can claim
-	// items between two parts. On such a cluster, put the items that wait for others first for Cancel, and last for Retry.
+	// Keys can be given instead of a pattern. They are sent in parts of 1,024.
 	Keys []string
 	// Statuses replaces the statuses that the operation takes by default.
 	Statuses []boardpb.ItemStatus
@@ -80,12 +77,12 @@ func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
 // Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
 // it can hand in no result.
 //
-// Cancel, Retry and Edit work in bounded parts, so other writes go on meanwhile. From feature level 4 on, the board
+// Cancel, Retry and Edit work in bounded parts, so other writes go on meanwhile. The board
 // grants nothing between two parts, and does them all even if ctx ends. The exceptions are a list of more than 1,024 keys, and a
 // hook that must see each part. The client then sends the parts itself, and claims wait up to 5 s for the next one.
 // After an error, Steered counts the parts that were acknowledged, and a second call does whatever is left.
 // An orchestrator or an operator may change any item. Others may change the items that they posted. If jobs post items in a
-// chain, the poster of the first item may also cancel the later ones. The cluster must be at feature level 3.
+// chain, the poster of the first item may also cancel the later ones.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	ctx = partway.Track(ctx)
 	total, err := b.cancelSelected(ctx, items, opts)
@@ -115,10 +112,10 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 type RetryOptions struct {
 	Note string // for the next claimant
 	// Dependents also redoes the done and held items that used a result which is sent back, directly or through others.
-	// That includes earlier results of the named items, whatever their status is now. It needs feature level 4.
+	// That includes earlier results of the named items, whatever their status is now.
 	Dependents bool
 	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. If Selection.Statuses is empty, it also selects the
-	// items that wait in the queue. It needs feature level 5.
+	// items that wait in the queue.
 	ForgetSteps bool
 }
 
@@ -220,12 +217,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 			// NextKey tells the board that another command follows, so that it holds claims back until then.
 			selection.NextKey = firstKeys(rest[len(part):])[0]
 		}
-		res, err := requireOK(b.Do(ctx, command(selection)))
-		if selection.NextKey != "" && featureNextKey.missingIn(err) { // the cluster is too old for NextKey, so send the command without it
-			selection = proto.CloneOf(selection)
-			selection.NextKey = ""
-			res, err = requireOK(b.Do(ctx, command(selection)))
-		}
+		res, err := b.Do(ctx, command(selection))
 		if err != nil {
 			return total, ofAllCommands(ctx, err)
 		}

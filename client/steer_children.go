@@ -117,9 +117,6 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 func (b *Board) listAwaited(ctx context.Context, list wirepb.WaitsQuery_List, key string) (rows []*wirepb.AwaitedRow, _ error) {
 	for after := ""; ; {
 		page, _, err := b.Waits(ctx, &wirepb.WaitsQuery{List: list, Key: key, After: after, WithoutValues: true, WithoutDone: true}, ReadOptions{})
-		if featureWaitsQuery.missingIn(err) { // such a cluster has no children
-			return nil, nil
-		}
 		rows, after = append(rows, page.GetItems()...), page.GetNext()
 		if after == "" {
 			return rows, err

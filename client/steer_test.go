@@ -49,7 +49,7 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 	const n = 1100
 	for _, byKeys := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			b, ctx, items := newJobBoard(t, 3, 3, jobSettings(0, 0)), t.Context(), jobItems(n)
+			b, ctx, items := newJobBoard(t, 3, jobSettings(0, 0)), t.Context(), jobItems(n)
 			b.postAll(items...)
 			all := client.Selection{Pattern: "jobs/*"}
 			if byKeys {
@@ -103,7 +103,7 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 func TestALongListOfKeysStartsNothingBetweenItsPartsEvenIfTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx, items := newJobBoard(t, 3, 4, jobSettings(0, 0)), t.Context(), jobItems(2*state.MaxSelectedKeys)
+		b, ctx, items := newJobBoard(t, 3, jobSettings(0, 0)), t.Context(), jobItems(2*state.MaxSelectedKeys)
 		items = append(items, &boardpb.Item{Key: "jobs/deploy", After: []string{items[0].Key}})
 		b.postAll(items...)
 		idle, granted := b.loop(), make(chan *client.Lease)
@@ -132,7 +132,7 @@ func TestACancelReachesDependentsAndARetryBringsALongChainBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const n = 1100
-		b, ctx, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context(), jobItems(n)
+		b, ctx, items := newJobBoard(t, 1, jobSettings(0, 0)), t.Context(), jobItems(n)
 		for i := range n - 1 { // against the order of the keys
 			items[i].Needs = []string{items[i+1].Key}
 		}
@@ -151,7 +151,7 @@ func TestACancelReachesDependentsAndARetryBringsALongChainBack(t *testing.T) {
 func TestSteeringThatIsRefusedChangesNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context(), jobItems(1100)
+		b, ctx, items := newJobBoard(t, 1, jobSettings(0, 0)), t.Context(), jobItems(1100)
 		b.postAll(items...)
 		last := items[len(items)-1].Key
 		_, err := b.Edit(ctx, client.Selection{Pattern: "jobs/*"}, client.Changes{Needs: &[]string{last}})
@@ -182,7 +182,7 @@ func TestSteeringThatIsRefusedChangesNothing(t *testing.T) {
 func TestPurgeKeepsParkedAndCancelledItemsApart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c"), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c"), t.Context()
 		res, err := claim(t, ctx, b.loop(), "jobs/a", 0).Park(ctx, "broken")
 		ok(t, "park", res, err)
 		b.cancel("jobs/b")
@@ -199,14 +199,14 @@ func TestPurgeKeepsParkedAndCancelledItemsApart(t *testing.T) {
 func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postAll(&boardpb.Item{Key: "jobs/broken"}, &boardpb.Item{Key: "jobs/dropped"}, &boardpb.Item{Key: "jobs/unwanted"},
 			&boardpb.Item{Key: "jobs/needy", Needs: []string{"jobs/dropped"}}, &boardpb.Item{Key: "jobs/report", After: []string{"jobs/page-*"}},
 			&boardpb.Item{Key: "jobs/theirs", Assignee: "bob"})
 		b.cancel("jobs/dropped")
 		b.cancel("jobs/unwanted")
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, alwaysFails, "jobs/broken 1 parked")
-		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; fix and retry or unpark jobs/broken; " +
+		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; fix and retry jobs/broken; " +
 			"retry the cancelled jobs/dropped, or cancel the dependents too; no item matches an after pattern of jobs/report, so post one or finish that queue"
 		if err == nil || err.Error() != want {
 			t.Errorf("Work returned %v", err)
@@ -217,7 +217,7 @@ func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
 func TestFollowResultsWaitsForOpenQueuesAndOtherNamesButNotForCancelledItems(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/cancelled"), t.Context()
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/cancelled"), t.Context()
 		b.cancel("jobs/cancelled")
 		b.rule(&boardpb.QueueSet{Pattern: "jobs/*", Open: new(true)})
 		var got []string
@@ -265,7 +265,7 @@ func TestFollowResultsWaitsForOpenQueuesAndOtherNamesButNotForCancelledItems(t *
 func TestALastStepOfABacklogRunsAfterItemsThatArePostedLater(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postAll(&boardpb.Item{Key: "jobs/mail", After: []string{"jobs/report"}}, &boardpb.Item{Key: "jobs/report", After: []string{"jobs/page-*"}},
 			&boardpb.Item{Key: "jobs/page-1"})
 		var order []string
@@ -284,7 +284,7 @@ func TestALastStepOfABacklogRunsAfterItemsThatArePostedLater(t *testing.T) {
 func TestPostAllSplitsByNeedsAndAfterEntriesTogether(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, items := newJobBoard(t, 1, 3, jobSettings(0, 0)), jobItems(120)
+		b, items := newJobBoard(t, 1, jobSettings(0, 0)), jobItems(120)
 		for _, item := range items[:60] {
 			for _, first := range items[60:] {
 				item.Needs, item.After = append(item.Needs, first.Key), append(item.After, first.Key)
@@ -299,25 +299,23 @@ func TestPostAllSplitsByNeedsAndAfterEntriesTogether(t *testing.T) {
 
 func TestPostAllRefusesAnImpossibleLastStepBeforeItWrites(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[uint32]error{2: client.ErrNotActive, 3: client.ErrNotFound} {
-		synctest.Test(t, func(t *testing.T) {
-			b, items := newJobBoard(t, 1, level, jobSettings(0, 0)), jobItems(300)
-			for _, item := range items {
-				item.Value = []byte("1")
-			}
-			items[299].After = []string{"jobs/00*", "jobs/typo"}
-			_, err := b.PostAll(t.Context(), items, client.PostAllOptions{})
-			if refused, is := errors.AsType[*client.ItemError](err); !is || refused.Index != 299 || !errors.Is(err, want) || b.counts().Ready > 0 {
-				t.Errorf("at level %d: %v; the board has %v", level, err, b.counts())
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b, items := newJobBoard(t, 1, jobSettings(0, 0)), jobItems(300)
+		for _, item := range items {
+			item.Value = []byte("1")
+		}
+		items[299].After = []string{"jobs/00*", "jobs/typo"}
+		_, err := b.PostAll(t.Context(), items, client.PostAllOptions{})
+		if refused, is := errors.AsType[*client.ItemError](err); !is || refused.Index != 299 || !errors.Is(err, client.ErrNotFound) || b.counts().Ready > 0 {
+			t.Errorf("%v; the board has %v", err, b.counts())
+		}
+	})
 }
 
 func TestARepeatedEditGetsItsFirstAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, once := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), client.WithIdempotencyKey(t.Context(), "edit")
+		b, once := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), client.WithIdempotencyKey(t.Context(), "edit")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
 		loop := b.loop()
 		for range 2 {

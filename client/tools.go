@@ -340,7 +340,7 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 		}
 		said += "\nsaved as partial work on " + claim.Key
 	}
-	r, err := box.w.Append(ctx, in.Key, jsonString(in.Content), opts)
+	r, err := box.w.append(ctx, in.Key, jsonString(in.Content), opts)
 	if r.GetLate() {
 		said += "; your claim has ended, so stop working on it"
 	}
@@ -353,7 +353,7 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 
 // written tells what became of a write, and the reference to hand over instead of the content.
 func (t toolbox) written(ctx context.Context, r *boardpb.Result, summary string, err error) (*Observation, error) {
-	r, err = lenient(r, err)
+	r, err = SplitOutcome(r, err)
 	switch ref := fmt.Sprintf("%s@%d", r.GetKey(), r.GetVersion()); {
 	case err != nil:
 		return nil, err

@@ -184,7 +184,7 @@ func TestADeltaIsTheSameUntilOneOfTwoHostsAcceptsIt(t *testing.T) {
 		}
 		first, err := loops[0].CommitDelta(ctx, tokens[0])
 		ok(t, "commit", first, err)
-		if second, err := loops[1].CommitDelta(ctx, tokens[1]); err != nil || second.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
+		if second, err := loops[1].CommitDelta(ctx, tokens[1]); !errors.Is(err, client.ErrConflict) {
 			t.Errorf("the other host's commit: %v, %v", second, err)
 		}
 		if d, _, err := hosts[1].Delta(ctx, &wirepb.DeltaQuery{}, client.ReadOptions{}); err != nil || len(d.Rows) != 0 || d.Token != "" {

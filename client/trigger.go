@@ -9,15 +9,14 @@ import (
 )
 
 // AddTrigger makes the board post one item for each event that matches. Result.Key is the pattern of those items, for
-// [Board.Work]. Adding the same trigger again changes nothing, and a different trigger with that name is ErrExists. From feature
-// level 5 on, adding it again with a MaxDepth or StalledForMs other than 0 replaces that setting. [Board.TriggerWarning] finds
+// [Board.Work]. Adding the same trigger again changes nothing, and a different trigger with that name is ErrExists.
+// Adding it again with a MaxDepth or StalledForMs other than 0 replaces that setting. [Board.TriggerWarning] finds
 // triggers that fire each other in a circle.
 //
 // With a Schedule in place of On, the board posts one item for each due time. Adding it again changes its times. Its zone,
 // its value and a pause stay unless you give them. [Board.Triggers] tells its next times.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4, or 5 for the event stalled,
-// or 6 for a schedule.
+// The caller must be an orchestrator or an operator.
 func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 }
@@ -68,14 +67,13 @@ type underItem struct {
 }
 
 // UnderItem says that the writes made with ctx belong to the work on an item, so that a circle of triggers ends. The
-// context of a [Lease] says so already. The cluster must be at feature level 4.
+// context of a [Lease] says so already.
 func UnderItem(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, underItemKey{}, underItem{key: key})
 }
 
 // InJob says that the calls made with ctx come from the job of an item. A wait for a queue then does not wait for that item, and
-// whoever posted the item may cancel what the job enqueues. The context of a [Lease] says so already. Unlike [UnderItem], InJob is
-// safe at every feature level.
+// whoever posted the item may cancel what the job enqueues. The context of a [Lease] says so already.
 func InJob(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, jobKey{}, underItem{key: key})
 }

@@ -63,7 +63,7 @@ func TestWaitingClaimsTakeTurnsWhileLeadersDieAndLinksAreCut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const lock, rounds = "jobs/lock", 16
-		b, random := newJobBoard(t, 3, 3, jobSettings(0, 0)), rand.New(rand.NewPCG(1, 2))
+		b, random := newJobBoard(t, 3, jobSettings(0, 0)), rand.New(rand.NewPCG(1, 2))
 		ts := &turns{t: t, holders: map[string]*client.Lease{}, granted: map[string]int{}, completed: map[string]int{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()

@@ -41,7 +41,7 @@ func TestWaitsEndOnTimeDuringTheGraceOfAnElection(t *testing.T) {
 func TestAWaitOutlastsTheGraceOfAnElection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c := dial(t, cluster, "w1", cluster.Addrs()...)
 		if _, err := c.Cluster().Settings(t.Context(), new(30*time.Second)); err != nil {
 			t.Fatal(err)

@@ -54,7 +54,7 @@ func TestLS16ClaimsWaitInOrderAcrossALeaderChange(t *testing.T) {
 		time.Sleep(45 * time.Second) // longer than one call is held
 		cluster.Kill(cluster.Leader())
 		time.Sleep(20 * time.Second)
-		res, err := held.Release(ctx)
+		res, err := held.GiveBack(ctx)
 		ok(t, "release", res, err)
 		got := <-second
 		if got.err != nil || got.lease == nil || got.lease.Generation() != 2 {
@@ -71,7 +71,7 @@ func TestLS16ClaimsWaitInOrderAcrossALeaderChange(t *testing.T) {
 		}
 		res, err = got.lease.Complete(ctx, []byte(`1`), "")
 		ok(t, "complete", res, err)
-		if last := <-third; last.err != nil || last.res.Outcome != boardpb.Outcome_OUTCOME_DONE {
+		if last := <-third; !errors.Is(last.err, client.ErrDone) {
 			t.Errorf("w3: %v, %v; want done", last.res, last.err)
 		}
 	})
@@ -89,12 +89,12 @@ func TestLS16AWorkerWaitsForTheNextItem(t *testing.T) {
 			return l.ClaimNext(ctx, "claims/*", opts)
 		}
 		got := <-waitFor(ctx, next, 5*time.Second)
-		if got.err != nil || got.res.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || got.after < 5*time.Second || got.after > 8*time.Second {
+		if !errors.Is(got.err, client.ErrTimeout) || got.after < 5*time.Second || got.after > 8*time.Second {
 			t.Errorf("nothing there: %v, %v after %v; want timeout after 5 s", got.res, got.err, got.after)
 		}
 		waiting := waitFor(ctx, next, time.Minute)
 		time.Sleep(10 * time.Second)
-		res, err := l.Post(ctx, "claims/a", []byte(`"a"`))
+		res, err := l.Set(ctx, "claims/a", []byte(`"a"`), client.SetOptions{})
 		ok(t, "post", res, err)
 		got = <-waiting
 		if got.err != nil || got.lease == nil || string(got.lease.Value()) != `"a"` || got.after > 11*time.Second {
@@ -130,7 +130,7 @@ func TestLS16WhoLeavesWaitsNoMore(t *testing.T) {
 			t.Errorf("who left was answered %v", got.res)
 		}
 		time.Sleep(3 * time.Second)
-		res, err := held.Release(ctx)
+		res, err := held.GiveBack(ctx)
 		ok(t, "release", res, err)
 		if got := <-stays; got.err != nil || got.lease == nil || got.lease.Generation() != 2 {
 			t.Errorf("who stays: %v, %v; want generation 2", got.res, got.err)

@@ -20,7 +20,7 @@ func TestWhyTellsTheHolderOnEveryNodeAndAfterTheLeaderWent(t *testing.T) {
 		ctx := background(t)
 		w := dial(t, cluster, "w1", cluster.Addrs()...)
 		l := openLoop(t, w, client.LoopOptions{Label: "host-7"})
-		res, err := l.Post(ctx, "claims/a", []byte(`1`))
+		res, err := l.Set(ctx, "claims/a", []byte(`1`), client.SetOptions{})
 		ok(t, "post", res, err)
 		claim(t, ctx, l, "claims/a", time.Minute)
 		held := func(who string, endpoints ...string) *wirepb.WhyRow {

@@ -30,24 +30,17 @@ type WorkOptions struct {
 	// no running worker can hold on its disk. Cancelled items are no error.
 	UntilEmpty bool
 	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
-	// namespace's max_attempts parks items. From feature level 3 on, the board also parks the item
+	// namespace's max_attempts parks items. The board also parks the item
 	// if that attempt ends in another way, such as by the death of this process, but not if the function releases the item.
 	MaxAttempts uint32
 	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board
-	// frees the item even if the function never returns. 0 is no limit. It needs feature level 3.
+	// frees the item even if the function never returns. 0 is no limit.
 	TimeLimit time.Duration
 	// LoopPerItem gives each item a new loop, so that the locks, waits and views of files that its work
 	// leaves behind end with it. That costs three more commits for each item. Loop.Nonce is then ignored.
 	LoopPerItem bool
 	// NoLogs keeps what the function writes to its lease from the board. Progress, counts and reasons are still sent.
 	NoLogs bool
-	// BackOffAlone has the board slow this worker down after it has failed several different items in a row, even if
-	// no other worker does better. OnError hears when a worker backs off. It does nothing below feature level 4.
-	BackOffAlone bool
-	// RideOut is how long last attempts wait while every worker fails, as in an outage of a provider. With 0, they wait for as long
-	// as this worker has been succeeding, with UntilEmpty a tenth of that, and at most 30 minutes. Below 0 they do not wait.
-	// If the cluster is below feature level 5, OnError hears that it has no effect. New programs use RetryFor.
-	RideOut time.Duration
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
@@ -56,22 +49,20 @@ type WorkOptions struct {
 	OnItem func(Attempt)
 	// OnProgress is called about twice a second, and once more before Work returns.
 	OnProgress func(WorkProgress)
-	// Strict parks an item whose result could be wrong, even if the function ignores the error: when it uses a step's
-	// name again, or when JSON cannot keep the value of a step or job of package typed. Without Strict, OnError or
-	// else slog gets a warning. Strict also lets [Board.View] show what the worker's other jobs wrote. Set it in new programs.
-	Strict bool
 	// DrainTimeout is how long the running functions may go on after the context of Work has ended; 0 is no limit.
 	// Then Work warns and stops them as Abort does. If a function has not returned 3 s later, its item goes back
 	// all the same, but Work still waits for it.
 	DrainTimeout time.Duration
 	// FinishesKept promises that the function begins with [Lease.UploadKept]. An item whose output this machine has kept
-	// then does not wait for a spent budget; see [Lease.FinishOnly]. It does nothing below feature level 6.
+	// then does not wait for a spent budget; see [Lease.FinishOnly].
 	FinishesKept bool
 	// RetryFor tries a failed item again after pauses that double from 1 s to 5 minutes. The item is parked once it has used
 	// MaxAttempts (3 if that is 0) and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
 	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts
-	// stays a hard limit. It is at most a day, excludes RetryAfter, RideOut and a MaxAttempts of 1, and needs feature level 6.
+	// stays a hard limit. It is at most a day, and excludes RetryAfter and a MaxAttempts of 1.
 	RetryFor time.Duration
+
+	Strict bool // has no effect
 }
 
 // Done is what a work function hands in. Result is JSON, so encode it with json.Marshal. ResultsKey,
@@ -108,8 +99,7 @@ const partingTime = 3 * time.Second
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
 // the item too, and one that is too large parks it, as a Permanent error does. An error that
 // RetryAfter made postpones the item without using up an attempt, as do ErrStoreUnavailable and ErrLimitAttachments.
-// From feature level 2 on, each completion claims the next item in the same commit. From level 3 on,
-// slots that are ready at the same time share that commit.
+// Each completion claims the next item in the same commit, and slots that are ready at the same time share that commit.
 //
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
 // loops and returns nil. fn's own context ends only when its lease is lost, its item is cancelled,
@@ -118,7 +108,7 @@ const partingTime = 3 * time.Second
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
-// From feature level 6, a later Work with UntilEmpty returns the refusal before any job, while the full board cannot take that result.
+// A later Work with UntilEmpty returns the refusal before any job, while the full board cannot take that result.
 // Refusals that no retry can mend (wrong pattern, forbidden) end Work as an error.
 func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Context, *Lease) (Done, error)) error {
 	return b.work(ctx, opts, &worker{fn: fn})
@@ -129,10 +119,6 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	if opts.Concurrency < 0 {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "concurrency",
 			Message: fmt.Sprintf("concurrency: %d is below 0", opts.Concurrency), Hint: "use 1 or more"}}
-	}
-	if opts.RideOut > 24*time.Hour {
-		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "ride_out",
-			Message: fmt.Sprintf("ride_out: %v is longer than a day", opts.RideOut), Hint: "use 24h or less"}}
 	}
 	if opts.DrainTimeout < 0 {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "drain_timeout",
@@ -206,7 +192,6 @@ type worker struct {
 
 	process   *boardpb.Process // without a slot
 	backsOff  atomic.Bool      // OnError has heard so since the last completion
-	noRideOut sync.Once        // warns
 	unfitDisk sync.Once        // warns
 
 	pausedSlots     pausedSlots
@@ -222,8 +207,6 @@ type worker struct {
 	closing      atomic.Pointer[closingCalls]
 	noGrace      atomic.Bool // calls end with working, not partingTime after it
 	drainedOut   atomic.Bool // DrainTimeout has ended working
-
-	features featureMemory // only for featureAttemptLimit
 
 	// A board allows only so many waits, and each takes an idempotency key. So one idle slot waits on
 	// the board, and the others wait for this turn.
@@ -386,7 +369,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 }
 
 func (w *worker) claimOp() *boardpb.ClaimNext {
-	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.limitToSend(),
+	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.opts.MaxAttempts,
 		TimeLimitMs: wholeMillis(w.opts.TimeLimit)}
 }
 

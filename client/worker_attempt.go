@@ -69,7 +69,6 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	w.stopClaiming()      // so it claims no next item, and tries each command only once
 	w.noGrace.Store(true) // so its calls end as soon as ctx does
 	key := stringFrom(ctx, identityKey)
-	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		// The board remembers a refusal too, so the command that follows needs another idempotency key. The new key comes from
 		// subkey.Branch, because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so
@@ -82,15 +81,7 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 			res = got
 			return
 		}
-		if err != nil { // keep the first refusal
-			return
-		}
-		// A cluster that is too old can neither park nor postpone an item. Instead of being parked, the item is then failed,
-		// which is no error. A refused postponement is an error.
-		failsInsteadOfParking := !postpones && featurePark.missingIn(refused)
-		if !failsInsteadOfParking {
-			err = refused
-		}
+		err = cmp.Or(err, refused) // keep the first refusal
 	}
 	ended, _ = w.finish(ctx, l, done, failure)
 	return ended, res, err
@@ -231,11 +222,8 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 // fail ends an attempt as failed. It parks the item if the error is permanent or this was the last attempt.
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	const park, doNotPark = true, false
-	var notParked error
-	last := w.isLast(lease)
-	if last || isPermanent(cause) {
-		_, notParked = w.sendFailure(lease, cause, 0, park)
-		if notParked == nil {
+	if w.isLast(lease) || isPermanent(cause) {
+		if _, err := w.sendFailure(lease, cause, 0, park); err == nil {
 			return lease.attemptWith(AttemptParked, cause)
 		}
 	}
@@ -256,17 +244,6 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
-	if last && featurePark.missingIn(notParked) {
-		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
-			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
-			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}
-		// The worker stops, because this item would keep the queue from ever being empty.
-		if w.opts.UntilEmpty {
-			w.stop(err)
-		} else {
-			w.report(err)
-		}
-	}
 	failed := lease.attemptWith(AttemptFailed, cause)
 	failed.RetryAfter = max(pause, time.Duration(res.GetRetryAfterMs())*time.Millisecond)
 	return failed
@@ -314,13 +291,10 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 		// A worker that is stopping makes only one more try.
 		last := w.claiming.Err() != nil
 		ctx, cancel := w.closingContext()
-		res, err := lenient(send(ctx))
+		res, err := send(ctx)
 		cancel()
 		if w.onAnswer != nil {
-			w.onAnswer(requireOK(res, err))
-		}
-		if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK { // a hook can answer with a conflict
-			return errors.New(res.Message)
+			w.onAnswer(res, err)
 		}
 		mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && !w.opts.UntilEmpty
 		if !mayPass || last || lease.Context().Err() != nil {

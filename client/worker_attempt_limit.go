@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/worker/workerlimit"
 )
 
 // This file decides when a worker parks an item: at once after a permanent error, or at the worker's limit of attempts.
@@ -58,16 +61,6 @@ func resultTooLarge(lease *Lease, refused *Error) error {
 		Field: res.Field, Got: res.Got, Limit: res.Limit, Message: res.Message, Hint: nextstep.AfterLargeResult(lease.loop.b.name, lease.Key())}}))
 }
 
-// limitToSend is the attempt limit for the worker's next claim. It is 0 for a while after the cluster has refused such a limit, as
-// it does below feature level 3. The worker then parks only the items that it fails itself. It tries the limit again later, because
-// the level may rise.
-func (w *worker) limitToSend() uint32 {
-	if w.features.lacks(featureAttemptLimit) {
-		return 0
-	}
-	return w.opts.MaxAttempts
-}
-
 // isLast tells whether the worker parks the item if this attempt fails. With RetryFor, only the board can tell.
 func (w *worker) isLast(lease *Lease) bool {
 	return w.opts.RetryFor == 0 && w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
@@ -82,6 +75,15 @@ func (w *worker) mayBeLast(lease *Lease) bool {
 // only for failures, so a release on the last attempt must not park the item.
 func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
 	return op.IgnoreClaimLimit || l.onLastTry(op)
+}
+
+// pastClaimLimit returns a copy of a command whose releases say whether they ignore the claim's limit.
+func (l *Loop) pastClaimLimit(cmd *boardpb.Command) *boardpb.Command {
+	marked := proto.CloneOf(cmd)
+	for _, op := range workerlimit.Counted(marked) {
+		op.IgnoreClaimLimit = l.ignoresClaimLimit(op)
+	}
+	return marked
 }
 
 func (l *Loop) onLastTry(op *boardpb.Release) bool {

@@ -31,7 +31,7 @@ func (b *jobBoard) wantParked(key string, reason ...string) {
 func TestTheBoardParksAnItemWhoseLastAttemptTheWorkerDoesNotEnd(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/good", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/good", "jobs/b")
 		b.enqueue(&boardpb.Item{Key: "jobs/c", DelayMs: 30_000})
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			if l.Key() != "jobs/good" {
@@ -46,10 +46,10 @@ func TestTheBoardParksAnItemWhoseLastAttemptTheWorkerDoesNotEnd(t *testing.T) {
 	})
 }
 
-func TestAReopenedItemGetsAllItsAttemptsAgain(t *testing.T) {
+func TestARetriedItemGetsAllItsAttemptsAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 12, RetryAfter: time.Millisecond}
 		for range 3 {
 			var numbers []uint32
@@ -63,68 +63,63 @@ func TestAReopenedItemGetsAllItsAttemptsAgain(t *testing.T) {
 			if got := fmt.Sprint(numbers); got != "[1 2 3 4 5 6 7 8 9 10 11 12]" {
 				t.Fatalf("the attempts are %s", got)
 			}
-			res, err := b.Reopen(t.Context(), "jobs/a")
-			ok(t, "reopen", res, err)
+			done := client.Selection{Keys: []string{"jobs/a"}, Statuses: []boardpb.ItemStatus{itemDone}}
+			_, err := b.Retry(t.Context(), done, client.RetryOptions{})
+			b.wantError(err, nil)
 		}
 	})
 }
 
-func TestAClaimWithALimitIsRefusedBelowLevel3AndParksFromThenOn(t *testing.T) {
+func TestAClaimWithALimitParks(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d", "jobs/e")
-			loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
-			b.wantError(err, nil)
-			opts, want := client.ClaimOptions{MaxAttempts: 1}, map[uint32]error{2: client.ErrNotActive}[level]
-			_, _, err = loop.ClaimNext(t.Context(), "jobs/*", opts)
-			b.wantError(err, want)
-			_, _, err = loop.ClaimAll(t.Context(), []string{"jobs/b", "jobs/c"}, opts)
-			b.wantError(err, want)
-			_, _, err = loop.Claim(t.Context(), "jobs/d", opts)
-			if b.wantError(err, want); level == 2 {
-				return
-			}
-			lock, _, err := loop.Claim(t.Context(), "jobs/lock", client.ClaimOptions{})
-			b.wantError(err, nil)
-			_, _, err = lock.CompleteAndClaimNext(t.Context(), client.Done{}, "jobs/*", client.NextOptions{MaxAttempts: 1})
-			b.wantError(errors.Join(err, loop.Close(t.Context())), nil)
-			for _, name := range "abcde" {
-				b.wantParked("jobs/"+string(name), "loop_closed")
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d", "jobs/e")
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		b.wantError(err, nil)
+		opts := client.ClaimOptions{MaxAttempts: 1}
+		_, _, err = loop.ClaimNext(t.Context(), "jobs/*", opts)
+		b.wantError(err, nil)
+		_, _, err = loop.ClaimAll(t.Context(), []string{"jobs/b", "jobs/c"}, opts)
+		b.wantError(err, nil)
+		_, _, err = loop.Claim(t.Context(), "jobs/d", opts)
+		b.wantError(err, nil)
+		lock, _, err := loop.Claim(t.Context(), "jobs/lock", client.ClaimOptions{})
+		b.wantError(err, nil)
+		_, _, err = lock.CompleteAndClaimNext(t.Context(), client.Done{}, "jobs/*", client.NextOptions{MaxAttempts: 1})
+		b.wantError(errors.Join(err, loop.Close(t.Context())), nil)
+		for _, name := range "abcde" {
+			b.wantParked("jobs/"+string(name), "loop_closed")
+		}
+	})
 }
 
 func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			settings := jobSettings(0, 0)
-			settings.MaxValueBytes = 1000
-			b := newJobBoard(t, 1, level, settings, "jobs/1000", "jobs/1001", "jobs/1048576", "jobs/20000000", "jobs/hopeless")
-			err := b.work(client.WorkOptions{UntilEmpty: true}, func(_ context.Context, l *client.Lease) (client.Done, error) {
-				var size int
-				if _, err := fmt.Sscanf(l.Key(), "jobs/%d", &size); err != nil {
-					return client.Done{}, client.Permanent(errors.New("no size"))
-				}
-				return client.Done{Result: []byte(`"` + strings.Repeat("x", size-2) + `"`)}, nil
-			}, "jobs/1000 1 done", "jobs/1001 1 parked", "jobs/1048576 1 parked", "jobs/20000000 1 parked", "jobs/hopeless 1 parked")
-			if _, stuck := errors.AsType[*client.StuckError](err); !stuck {
-				t.Errorf("Work returned %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		settings := jobSettings(0, 0)
+		settings.MaxValueBytes = 1000
+		b := newJobBoard(t, 1, settings, "jobs/1000", "jobs/1001", "jobs/1048576", "jobs/20000000", "jobs/hopeless")
+		err := b.work(client.WorkOptions{UntilEmpty: true}, func(_ context.Context, l *client.Lease) (client.Done, error) {
+			var size int
+			if _, err := fmt.Sscanf(l.Key(), "jobs/%d", &size); err != nil {
+				return client.Done{}, client.Permanent(errors.New("no size"))
 			}
-			b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard retry jobs/1001 -b jobs")
-			b.wantParked("jobs/20000000", "20000000 bytes", "return a reference")
-			b.wantParked("jobs/hopeless", "no size")
-		})
-	}
+			return client.Done{Result: []byte(`"` + strings.Repeat("x", size-2) + `"`)}, nil
+		}, "jobs/1000 1 done", "jobs/1001 1 parked", "jobs/1048576 1 parked", "jobs/20000000 1 parked", "jobs/hopeless 1 parked")
+		if _, stuck := errors.AsType[*client.StuckError](err); !stuck {
+			t.Errorf("Work returned %v", err)
+		}
+		b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard retry jobs/1001 -b jobs")
+		b.wantParked("jobs/20000000", "20000000 bytes", "return a reference")
+		b.wantParked("jobs/hopeless", "no size")
+	})
 }
 
 func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T) {
 	t.Parallel()
 	for _, leave := range []func(){runtime.Goexit, func() { panic("boom") }} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 			go func() {
 				defer func() { _ = recover() }()
 				_ = b.work(client.WorkOptions{MaxAttempts: 1}, func(context.Context, *client.Lease) (client.Done, error) {
@@ -142,7 +137,7 @@ func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T
 func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		var warnings []string
 		opts := client.WorkOptions{UntilEmpty: true, OnError: func(err error) { warnings = append(warnings, err.Error()) }}
 		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -203,17 +198,15 @@ func TestAPanicThatLeavesWorkAbortsTheOtherSlots(t *testing.T) {
 }
 
 func TestAWorkersLimitParksForAFailureAndNotForARelease(t *testing.T) {
-	for _, level := range []uint32{2, 3, 4, 5} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a")
-			_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-				if l.Attempt() == 4 {
-					return client.Done{}, errors.New("broken")
-				}
-				_, err := l.Release(ctx)
-				return client.Done{}, err
-			}, "jobs/a 1 given back", "jobs/a 2 given back", "jobs/a 3 given back", "jobs/a 4 parked")
-			b.wantParked("jobs/a", "broken")
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Attempt() == 4 {
+				return client.Done{}, errors.New("broken")
+			}
+			_, err := l.Loop().Do(ctx, release(l.Key(), l.Generation()))
+			return client.Done{}, err
+		}, "jobs/a 1 given back", "jobs/a 2 given back", "jobs/a 3 given back", "jobs/a 4 parked")
+		b.wantParked("jobs/a", "broken")
+	})
 }

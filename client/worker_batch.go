@@ -45,7 +45,7 @@ func (w *worker) wanted() int {
 var errNoResult = errors.New("the work function returned no result for this item of its batch")
 
 // attemptBatch works on the items of one claim. If the last item has had an attempt before, it gets a call of its own
-// after the call for the others. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
+// after the call for the others. Giving it back would send it to the end of the queue.
 func (w *worker) attemptBatch(leases []*Lease) {
 	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
 		// After a panic in the first call, the worker has stopped, so this call only gives the item back.

@@ -33,8 +33,8 @@ func checkBatchSize(n int) error {
 // refused or gets no answer, its Result says so. DoBatch does not renew the leases that it is granted, so workers use
 // [Loop.ClaimBatch] and [Loop.FinishBatch] instead.
 //
-// The steps take one commit if they fit into one command. If the board refuses that as a whole, as it does
-// below feature level 3, they go one by one. A retry under the same WithIdempotencyKey gets the same answers.
+// The steps take one commit if they fit into one command. If the board refuses that as a whole, they go one by one.
+// A retry under the same WithIdempotencyKey gets the same answers.
 func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkStep) []*boardpb.Result {
 	keys := keysFrom(ctx)
 	results := make([]*boardpb.Result, 0, len(steps))
@@ -162,7 +162,7 @@ var errOneByOne = errors.New("the steps have to go one by one")
 // sendBatch sends steps that fit into one command. Without an error, the answer has a Result for each.
 func (b *Board) sendBatch(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
 	// Under the caller's idempotency key, the batch is sent anyway, because a retry must find the answer of its first try.
-	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" {
+	if b.keysShort.lasts() && stringFrom(ctx, identityKey) == "" {
 		return answer{}, errOneByOne
 	}
 	ans, err := send(ctx, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: steps}}})
@@ -186,9 +186,8 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 		boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET:
 		return err
 	}
-	// A batch may need an idempotency key where its operations alone do not, so that limit counts as a missing feature too.
-	if code := CodeOf(err); featureWorkBatch.refusedWith(code) || code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
-		b.features.noteMissing(featureWorkBatch)
+	if errors.Is(err, ErrLimitKeys) {
+		b.keysShort.note()
 	}
 	return errOneByOne
 }

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,7 +103,7 @@ func TestARefusedResultLeavesTheRestOfItsBatchStanding(t *testing.T) {
 func TestBatchCallsRefuseWhatCannotBeMeant(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		ctx, loop := t.Context(), b.loop()
 		for _, n := range []int{0, client.MaxBatch + 1} {
 			_, _, err := loop.ClaimBatch(ctx, "jobs/*", n, client.ClaimOptions{})
@@ -123,9 +124,9 @@ func TestBatchCallsRefuseWhatCannotBeMeant(t *testing.T) {
 func TestClaimBatchWaitsForItsFirstItemOnly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		loop, opts := b.loop(), client.ClaimOptions{Wait: time.Minute}
-		if leases, res, err := loop.ClaimBatch(t.Context(), "jobs/*", 8, opts); leases != nil || err != nil || res.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
+		if leases, res, err := loop.ClaimBatch(t.Context(), "jobs/*", 8, opts); leases != nil || !errors.Is(err, client.ErrTimeout) {
 			t.Errorf("an empty queue gave %v, %v", res, err)
 		}
 		began := time.Now()
@@ -139,7 +140,7 @@ func TestClaimBatchWaitsForItsFirstItemOnly(t *testing.T) {
 func TestClaimBatchKeepsRetriedItemsApartOnRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(3, 8)
 		loop := b.loop()
 		for _, lease := range b.claimBatch(t.Context(), loop, 3, 3) {
@@ -158,7 +159,7 @@ func TestClaimBatchKeepsRetriedItemsApartOnRequest(t *testing.T) {
 func TestTheGrantsOfAnUnansweredBatchAreGivenBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(3, 8)
 		loop := b.loop()
 		b.loseAnswersFor(3 * time.Second)
@@ -173,38 +174,36 @@ func TestTheGrantsOfAnUnansweredBatchAreGivenBack(t *testing.T) {
 
 func TestABatchUnderAnIdempotencyKeyTakesEffectOnce(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postMany(6, 8)
-			id := b.loop().ID()
-			claims, finishes := client.WithIdempotencyKey(t.Context(), "claim"), client.WithIdempotencyKey(t.Context(), "finish")
-			b.claimBatch(claims, b.AttachLoop(id), 2, 2)
-			loop := b.AttachLoop(id)
-			leases := b.claimBatch(claims, loop, 2, 2)
-			for range 2 {
-				attempts, err := loop.FinishBatch(finishes, allDone(leases, []byte(`1`)))
-				if got := outcomesOf(attempts); err != nil || got != "done, done" || leases[1].Key() != jobKey(1) {
-					t.Errorf("level %d: got %s and %v for %s", level, got, err, leases[1].Key())
-				}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		b.postMany(6, 8)
+		id := b.loop().ID()
+		claims, finishes := client.WithIdempotencyKey(t.Context(), "claim"), client.WithIdempotencyKey(t.Context(), "finish")
+		b.claimBatch(claims, b.AttachLoop(id), 2, 2)
+		loop := b.AttachLoop(id)
+		leases := b.claimBatch(claims, loop, 2, 2)
+		for range 2 {
+			attempts, err := loop.FinishBatch(finishes, allDone(leases, []byte(`1`)))
+			if got := outcomesOf(attempts); err != nil || got != "done, done" || leases[1].Key() != jobKey(1) {
+				t.Errorf("got %s and %v for %s", got, err, leases[1].Key())
 			}
-			b.wantItem(jobKey(2), itemReady, 0, 0)
+		}
+		b.wantItem(jobKey(2), itemReady, 0, 0)
 
-			next := &boardpb.WorkStep{Op: &boardpb.WorkStep_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: "jobs/*"}}}
-			for try := range 2 {
-				results := b.DoBatch(client.WithIdempotencyKey(t.Context(), "raw"), id, slices.Repeat([]*boardpb.WorkStep{next}, 7))
-				if len(results) != 7 || results[3].Key != jobKey(5) || results[3].Replayed != (try == 1) || results[6].Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
-					t.Errorf("level %d, try %d: DoBatch gave %v", level, try, results)
-				}
+		next := &boardpb.WorkStep{Op: &boardpb.WorkStep_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: "jobs/*"}}}
+		for try := range 2 {
+			results := b.DoBatch(client.WithIdempotencyKey(t.Context(), "raw"), id, slices.Repeat([]*boardpb.WorkStep{next}, 7))
+			if len(results) != 7 || results[3].Key != jobKey(5) || results[3].Replayed != (try == 1) || results[6].Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
+				t.Errorf("try %d: DoBatch gave %v", try, results)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestAReusedIdempotencyKeyFailsNoItemOfABatch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(2, 8)
 		ctx, loop := client.WithIdempotencyKey(t.Context(), "once"), b.loop()
 		_, err := loop.FinishBatch(ctx, allDone(b.claimBatch(ctx, loop, 2, 2), nil))
@@ -221,7 +220,7 @@ func (e lateError) Error() string { <-e.ready; return "late" }
 func TestTwoBatchesThatFinishTheSameItemBothReturn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(2, 8)
 		loop := b.loop()
 		leases := b.claimBatch(t.Context(), loop, 2, 2)

@@ -23,8 +23,8 @@ type ItemResult struct {
 // leaves the others standing, and the error is the first such refusal. If a result names no lease of this
 // loop, or a lease has two, nothing is sent.
 //
-// Up to 256 results take one commit, unless they are too large for one command. Below feature level 3 each
-// takes one. Under WithIdempotencyKey, a retry must pass the same results in the same order.
+// Up to 256 results take one commit, unless they are too large for one command.
+// Under WithIdempotencyKey, a retry must pass the same results in the same order.
 func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt, error) {
 	leases, seen := make([]*Lease, len(results)), make(map[*Lease]bool, len(results))
 	for i, r := range results {

@@ -37,7 +37,7 @@ func (b *jobBoard) workBatch(opts client.WorkOptions, size int, fn batchFunc, wa
 func TestWorkBatchEndsEachItemInItsOwnWay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		b := newJobBoard(t, 1, jobSettings(0, 0))
 		b.postMany(7, 8)
 		var running uint64
 		var reported []error
@@ -63,18 +63,16 @@ func TestWorkBatchEndsEachItemInItsOwnWay(t *testing.T) {
 
 func TestAnItemThatBreaksEveryBatchCostsTheOthersOneAttempt(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postMany(4, 8)
-			_ = b.workBatch(client.WorkOptions{MaxAttempts: 2}, 4, func(_ context.Context, l []*client.Lease) ([]client.ItemResult, error) {
-				if i := slices.IndexFunc(l, func(l *client.Lease) bool { return l.Key() == jobKey(1) }); i >= 0 {
-					return allDone(l[:i], nil), errors.New("out of memory")
-				}
-				return allDone(l, nil), nil
-			}, "0 1 done", "1 1 failed", "1 2 parked", "2 1 failed", "2 2 done", "3 1 failed", "3 2 done")
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		b.postMany(4, 8)
+		_ = b.workBatch(client.WorkOptions{MaxAttempts: 2}, 4, func(_ context.Context, l []*client.Lease) ([]client.ItemResult, error) {
+			if i := slices.IndexFunc(l, func(l *client.Lease) bool { return l.Key() == jobKey(1) }); i >= 0 {
+				return allDone(l[:i], nil), errors.New("out of memory")
+			}
+			return allDone(l, nil), nil
+		}, "0 1 done", "1 1 failed", "1 2 parked", "2 1 failed", "2 2 done", "3 1 failed", "3 2 done")
+	})
 }
 
 func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
@@ -124,7 +122,7 @@ func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+				b := newJobBoard(t, 1, jobSettings(0, 0))
 				b.postMany(3, 8)
 				run(b)
 			})
@@ -135,7 +133,7 @@ func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
 func TestWorkBatchOnAFullBoardBlamesNoItem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 64<<10))
+		b := newJobBoard(t, 1, jobSettings(0, 64<<10))
 		b.postMany(2, 8)
 		b.wantError(b.workBatch(client.WorkOptions{}, 2, func(_ context.Context, l []*client.Lease) ([]client.ItemResult, error) {
 			return append(allDone(l[:1], jsonOfSize(128<<10)), allDone(l[1:], nil)...), nil
@@ -146,50 +144,46 @@ func TestWorkBatchOnAFullBoardBlamesNoItem(t *testing.T) {
 
 func TestARetriedItemRunsAloneInItsTurnAndNothingIsGivenBack(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{1, 2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(2, 0), jobKey(0), jobKey(1), jobKey(2), jobKey(3))
-			loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(2, 0), jobKey(0), jobKey(1), jobKey(2), jobKey(3))
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		b.wantError(err, nil)
+		for _, lease := range b.claimBatch(t.Context(), loop, 2, 2) {
+			_, err := lease.Fail(t.Context(), "out of memory", 0)
 			b.wantError(err, nil)
-			for _, lease := range b.claimBatch(t.Context(), loop, 2, 2) {
-				_, err := lease.Fail(t.Context(), "out of memory", 0)
-				b.wantError(err, nil)
-			}
-			for i := 4; i < 6; i++ {
-				_, err := b.Post(t.Context(), jobKey(i), []byte("1"))
-				b.wantError(err, nil)
-			}
-			var opts client.WorkOptions
-			if level == 3 {
-				opts.TimeLimit = 3 * time.Second // too short for an item that waits for another call
-			}
-			var calls string
-			b.wantError(b.workBatch(opts, 8, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
-				for _, l := range leases {
-					calls += strings.TrimPrefix(l.Key(), "jobs/00")
-					if l.Generation() != uint64(l.Attempt()) {
-						t.Errorf("level %d: attempt %d at %s took %d grants", level, l.Attempt(), l.Key(), l.Generation())
-					}
+		}
+		for i := 4; i < 6; i++ {
+			_, err := b.Set(t.Context(), jobKey(i), []byte("1"), client.SetOptions{})
+			b.wantError(err, nil)
+		}
+		opts := client.WorkOptions{TimeLimit: 3 * time.Second} // too short for an item that waits for another call
+		var calls string
+		b.wantError(b.workBatch(opts, 8, func(_ context.Context, leases []*client.Lease) ([]client.ItemResult, error) {
+			for _, l := range leases {
+				calls += strings.TrimPrefix(l.Key(), "jobs/00")
+				if l.Generation() != uint64(l.Attempt()) {
+					t.Errorf("attempt %d at %s took %d grants", l.Attempt(), l.Key(), l.Generation())
 				}
-				calls += ";"
-				time.Sleep(2 * time.Second)
-				return allDone(leases, nil), nil
-			}, "0 2 done", "1 2 done", "2 1 done", "3 1 done", "4 1 done", "5 1 done"), nil)
-			if want := "23;0;1;45;"; calls != want {
-				t.Errorf("level %d: the calls got %s, want %s", level, calls, want)
 			}
-		})
-	}
+			calls += ";"
+			time.Sleep(2 * time.Second)
+			return allDone(leases, nil), nil
+		}, "0 2 done", "1 2 done", "2 1 done", "3 1 done", "4 1 done", "5 1 done"), nil)
+		if want := "23;0;1;45;"; calls != want {
+			t.Errorf("the calls got %s, want %s", calls, want)
+		}
+	})
 }
 
 func TestAPanicGivesBackTheRetriedItemThatWaitsForItsCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), jobKey(0), jobKey(1))
+		b := newJobBoard(t, 1, jobSettings(0, 0), jobKey(0), jobKey(1))
 		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
 		b.wantError(err, nil)
 		_, err = b.claimBatch(t.Context(), loop, 1, 1)[0].Fail(t.Context(), "out of memory", 0)
 		b.wantError(err, nil)
+		b.SendOneByOne() // only then can a claim bring a retried item together with others
 		defer func() { _ = recover() }()
 		_ = b.workBatch(client.WorkOptions{}, 2, func(context.Context, []*client.Lease) ([]client.ItemResult, error) { panic("bug") }, "0 2 given back", "1 1 failed")
 	})

@@ -25,6 +25,11 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 			return nil, w.claiming.Err()
 		}
 	}
+	if !concurrent.Closed(w.started) {
+		if err := w.b.refuseOldNodes(w.claiming); err != nil {
+			return nil, err
+		}
+	}
 	// A slot that waits on the board is granted one item, and then claims more to fill its batch. A claim in between would split
 	// that batch. So if another slot is waiting, a batch worker's slot skips the claim in the first round.
 	skipsClaim := w.wanted() > 1 && len(w.waiting) > 0
@@ -111,15 +116,8 @@ const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 
 // claim asks for an item or a batch. The pause is empty unless the board passes the worker over.
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
-	op := w.claimOp()
-	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
-	// If the cluster is too old for a limit on attempts, note that and claim again, which leaves the limit out. That cannot help a
-	// claim with a time limit, which needs the same feature level and has no fallback.
-	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) {
-		w.features.noteMissing(featureAttemptLimit)
-		return w.claim(ctx, holding, loop, wait)
-	}
-	if res, err = lenient(res, err); !res.PassedOver() {
+	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, w.claimOp(), w.wanted())
+	if res, err = SplitOutcome(res, err); !res.PassedOver() {
 		return leases, pause, err
 	}
 	slotPaused := res.Field == boardpb.FieldSlotPaused

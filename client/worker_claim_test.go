@@ -16,10 +16,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// onNewBoard runs a test on virtual time, at feature level 4.
+// onNewBoard runs a test on virtual time.
 func onNewBoard(t *testing.T, nodes, items int, test func(t *testing.T, b *jobBoard)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, nodes, 4, jobSettings(0, 0))
+		b := newJobBoard(t, nodes, jobSettings(0, 0))
 		b.postMany(items, 8)
 		test(t, b)
 	})
@@ -75,7 +75,8 @@ func TestALoneWorkerBacksOffOnlyIfAskedAndPollsWithOneSlot(t *testing.T) {
 		onNewBoard(t, 1, 18, func(t *testing.T, b *jobBoard) {
 			began := time.Now()
 			var loops sync.Map
-			_ = b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Concurrency: 8, MaxAttempts: 1, UntilEmpty: true, BackOffAlone: alone},
+			_ = b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Concurrency: 8, MaxAttempts: 1, UntilEmpty: true,
+				Loop: client.LoopOptions{Process: &boardpb.Process{BacksOffAlone: alone}}},
 				func(ctx context.Context, l *client.Lease) (client.Done, error) {
 					loops.Store(l.Loop(), nil)
 					return alwaysFails(ctx, l)
@@ -85,7 +86,7 @@ func TestALoneWorkerBacksOffOnlyIfAskedAndPollsWithOneSlot(t *testing.T) {
 				commands += loop.(*client.Loop).Commands()
 			}
 			if b.counts().Parked != 18 || (took > 10*time.Second) != alone || commands > 150+int(took.Seconds()) {
-				t.Errorf("with BackOffAlone %v, %d commands in %v left %v", alone, commands, took, b.counts())
+				t.Errorf("with BacksOffAlone %v, %d commands in %v left %v", alone, commands, took, b.counts())
 			}
 		})
 	}

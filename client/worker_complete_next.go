@@ -28,7 +28,6 @@ type NextOptions struct {
 // ends with the completion. If the outcome is unknown, the client finds out and gives the next item back.
 //
 // Many calls of one Board at the same time share a commit, and each keeps its own answer.
-// Below feature level 2 it sends two commands. One key of WithIdempotencyKey cannot cover both, so it then returns ErrNotActive.
 func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
 	l.noteResult(done)
 	work := ctx // the next item's work must not get the timeout of this call
@@ -40,7 +39,7 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), MaxAttempts: opts.MaxAttempts,
 		TimeLimitMs: wholeMillis(opts.TimeLimit)}
 	next, res, err := l.completeWith(ctx, work, done, claim)
-	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
+	if err != nil || len(res.Results) > 0 {
 		return next, res, err
 	}
 	// The completion has succeeded, but no claim came with it, so the claim is sent separately.
@@ -53,26 +52,16 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 }
 
 // completeWith completes the item and claims the next one in the same command. work is the parent of the next lease's context. If
-// the cluster cannot do both at once, completeWith only completes, and the Result has no Results.
+// the board has no idempotency key left for that, completeWith only completes, and the Result has no Results.
 func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
 	b := l.loop.b
 	ownKey := stringFrom(ctx, identityKey) != "" // the caller has given an idempotency key, which can cover only one command
-	if ownKey || !b.features.lacks(featureCompleteAndClaim) {
+	if ownKey || !b.keysShort.lasts() {
 		next, res, err = l.completeAndClaim(ctx, work, done, claim)
-		if ownKey {
+		if ownKey || !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
-		// Two refusals lead to a plain completion. The cluster may lack the feature. Or the board is at its limit of idempotency
-		// keys, where an attached loop may still complete.
-		fallsBack := featureCompleteAndClaim.missingIn(err) || errors.Is(err, ErrLimitKeys)
-		if !fallsBack {
-			return next, res, err
-		}
-		// Remember the refusal. The exception is a claim with limits, because the cluster may lack only the support for those.
-		hasLimits := claim.MaxAttempts != 0 || claim.TimeLimitMs != 0
-		if !hasLimits || errors.Is(err, ErrLimitKeys) {
-			b.features.noteMissing(featureCompleteAndClaim)
-		}
+		b.keysShort.note() // at that limit, an attached loop may still complete
 	}
 	res, err = l.complete(ctx, done)
 	return nil, res, err
@@ -96,7 +85,7 @@ func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *bo
 	if len(ans.leases) > 0 {
 		next = ans.leases[0]
 	}
-	res, err = l.loop.c.strict(l.written(ans))
+	res, err = settled(l.written(ans))
 	l.loop.flushLogs(ctx, l)
 	return next, res, err
 }

@@ -31,29 +31,27 @@ func (b *jobBoard) wantItem(key string, status boardpb.ItemStatus, generation ui
 	}
 }
 
-func TestWorkTakesOneCommitForEachItemAndTwoAtLevel1(t *testing.T) {
+func TestWorkTakesOneCommitForEachItem(t *testing.T) {
 	t.Parallel()
-	for level, commits := range map[uint32]uint64{1: 2, 2: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
-			var revs []uint64
-			b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: 3 * time.Second}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-				revs = append(revs, b.Rev())
-				time.Sleep(2 * l.Duration()) // each lease has to be renewed
-				return succeeds(ctx, l)
-			}, "jobs/a 1 done", "jobs/b 1 done", "jobs/c 1 done"), nil)
-			if want := []uint64{revs[0], revs[0] + commits, revs[0] + 2*commits}; !slices.Equal(revs, want) {
-				t.Errorf("level %d: the items began at the revs %v, want %v", level, revs, want)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
+		var revs []uint64
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: 3 * time.Second}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			revs = append(revs, b.Rev())
+			time.Sleep(2 * l.Duration()) // each lease has to be renewed
+			return succeeds(ctx, l)
+		}, "jobs/a 1 done", "jobs/b 1 done", "jobs/c 1 done"), nil)
+		if want := []uint64{revs[0], revs[0] + 1, revs[0] + 2}; !slices.Equal(revs, want) {
+			t.Errorf("the items began at the revs %v, want %v", revs, want)
+		}
+	})
 }
 
 func TestAWorkerThatStopsLeavesTheNextItemUntried(t *testing.T) {
 	t.Parallel()
 	for when, grants := range map[string]uint64{"at work": 0, "in OnItem": 1} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 			ctx, stop := context.WithCancel(t.Context())
 			opts := client.WorkOptions{Pattern: "jobs/*", OnItem: func(client.Attempt) { stop() }}
 			b.wantError(b.Work(ctx, opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -68,37 +66,35 @@ func TestAWorkerThatStopsLeavesTheNextItemUntried(t *testing.T) {
 	}
 }
 
-func TestCompleteAndClaimNextAnswersAlikeAtBothLevels(t *testing.T) {
+func TestCompleteAndClaimNextAnswersForBoth(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{1, 2} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b")
-			ctx, loop := t.Context(), b.loop()
-			first := claim(t, ctx, loop, "jobs/a", time.Minute)
-			if next, _, err := first.CompleteAndClaimNext(ctx, client.Done{Result: []byte("{")}, "jobs/*", client.NextOptions{}); next != nil || err == nil {
-				t.Fatalf("level %d: a result that is not JSON gave %v, %v", level, next, err)
-			}
-			second, res, err := first.CompleteAndClaimNext(ctx, client.Done{}, "jobs/*", client.NextOptions{Duration: time.Hour, Timeout: time.Second})
-			ok(t, "complete", res, err)
-			if second.Key() != "jobs/b" || second.Generation() != 1 || second.Duration() != time.Hour || first.Context().Err() == nil || second.Context().Err() != nil {
-				t.Errorf("level %d: got %v", level, res)
-			}
-			next, res, err := second.CompleteAndClaimNext(ctx, client.Done{}, "jobs/*", client.NextOptions{})
-			if ok(t, "complete", res, err); next != nil || res.Results[0].Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
-				t.Errorf("level %d: an empty queue gave %v", level, res)
-			}
-			next, res, err = claim(t, ctx, loop, "jobs/c", time.Minute).CompleteAndClaimNext(ctx, client.Done{}, "other/*", client.NextOptions{})
-			if ok(t, "complete", res, err); next != nil || res.Results[0].Code != boardpb.Code_CODE_UNDECLARED_NAMESPACE {
-				t.Errorf("level %d: a wrong pattern gave %v", level, res)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
+		ctx, loop := t.Context(), b.loop()
+		first := claim(t, ctx, loop, "jobs/a", time.Minute)
+		if next, _, err := first.CompleteAndClaimNext(ctx, client.Done{Result: []byte("{")}, "jobs/*", client.NextOptions{}); next != nil || err == nil {
+			t.Fatalf("a result that is not JSON gave %v, %v", next, err)
+		}
+		second, res, err := first.CompleteAndClaimNext(ctx, client.Done{}, "jobs/*", client.NextOptions{Duration: time.Hour, Timeout: time.Second})
+		ok(t, "complete", res, err)
+		if second.Key() != "jobs/b" || second.Generation() != 1 || second.Duration() != time.Hour || first.Context().Err() == nil || second.Context().Err() != nil {
+			t.Errorf("got %v", res)
+		}
+		next, res, err := second.CompleteAndClaimNext(ctx, client.Done{}, "jobs/*", client.NextOptions{})
+		if ok(t, "complete", res, err); next != nil || res.Results[0].Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
+			t.Errorf("an empty queue gave %v", res)
+		}
+		next, res, err = claim(t, ctx, loop, "jobs/c", time.Minute).CompleteAndClaimNext(ctx, client.Done{}, "other/*", client.NextOptions{})
+		if ok(t, "complete", res, err); next != nil || res.Results[0].Code != boardpb.Code_CODE_UNDECLARED_NAMESPACE {
+			t.Errorf("a wrong pattern gave %v", res)
+		}
+	})
 }
 
 func TestTheNextItemOfAnUnansweredCompletionIsGivenBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		lease := claim(t, t.Context(), b.loop(), "jobs/a", time.Hour)
 		cutReplies(b.cluster, "w1", true, 0)
 		ctx := t.Context()
@@ -115,7 +111,7 @@ func TestTheNextItemOfAnUnansweredCompletionIsGivenBack(t *testing.T) {
 func TestACompletionDoesNotOvertakeALineThatIsLongerThanOneCommitServes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		lease := claim(t, t.Context(), b.loop(), "jobs/a", time.Hour)
 		served := make(chan bool, state.GrantsPerCommit+1)
 		for i := range cap(served) {
@@ -142,7 +138,7 @@ func TestACompletionDoesNotOvertakeALineThatIsLongerThanOneCommitServes(t *testi
 func TestTheItemThatACompletionClaimsCountsAsRead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		reader := dial(t, b.cluster, "w2", b.cluster.Addrs()...).Board("jobs")
 		b.wantError(reader.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, succeeds), nil)
 		want(t, b.Board, "jobs/b@1", "w2 1")
@@ -154,7 +150,7 @@ func TestADrainingWorkerGivesBackTheNextItemOfAnUnansweredCompletion(t *testing.
 	t.Parallel()
 	for outage := 61 * time.Second; outage <= 65*time.Second; outage += time.Second {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 			ctx, stop := context.WithCancel(t.Context())
 			opts := client.WorkOptions{Pattern: "jobs/*", Duration: time.Hour, Loop: client.LoopOptions{TTL: time.Hour}}
 			b.wantError(b.Work(ctx, opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -176,7 +172,7 @@ func (b *jobBoard) loseAnswersFor(d time.Duration) {
 func TestWorkDoesNotBeginUnderALeaseThatRanOutOnItsWay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b")
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: 15 * time.Second}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			if l.Key() == "jobs/a" {
 				b.loseAnswersFor(20 * time.Second)

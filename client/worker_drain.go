@@ -59,7 +59,7 @@ func (w *worker) callOne(ctx context.Context, lease *Lease) (Done, error) {
 	if w.opts.DrainTimeout > 0 {
 		defer w.giveBackIfStuck([]*Lease{lease})()
 	}
-	return w.fn(w.withStrictJob(ctx, lease), lease)
+	return w.fn(withViewer(ctx, lease), lease)
 }
 
 // callBatch runs the function of WorkBatch.
@@ -67,5 +67,5 @@ func (w *worker) callBatch(ctx context.Context, leases []*Lease) ([]ItemResult, 
 	if w.opts.DrainTimeout > 0 {
 		defer w.giveBackIfStuck(leases)()
 	}
-	return w.batch.fn(w.withStrictJob(underLeases(ctx, leases...), leases[0]), slices.Clone(leases))
+	return w.batch.fn(withViewer(underLeases(ctx, leases...), leases[0]), slices.Clone(leases))
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/fsm/state"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -15,7 +14,7 @@ func TestItemsGoBackAfterTheDrainTimeoutEvenIfAJobIgnoresIt(t *testing.T) {
 	t.Parallel()
 	for _, inBatches := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			b, warnings := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/quick", "jobs/long", "jobs/deaf"), 0
+			b, warnings := newJobBoard(t, 1, jobSettings(0, 0), "jobs/quick", "jobs/long", "jobs/deaf"), 0
 			job := func(ctx context.Context, l *client.Lease) (client.Done, error) {
 				switch l.Key() {
 				case "jobs/quick":

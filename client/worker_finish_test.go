@@ -15,7 +15,7 @@ func TestFinishEndsWithItsDeadlineAndCallsTheClusterUnavailable(t *testing.T) {
 	t.Parallel()
 	for _, failure := range []error{nil, errors.New("exit 3"), client.Permanent(errors.New("exit 3")), client.ErrStopWork} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 			lease := claim(t, t.Context(), b.loopOf("w2"), "jobs/a", time.Hour)
 			b.cluster.Kill(0)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -32,7 +32,7 @@ func TestFinishEndsWithItsDeadlineAndCallsTheClusterUnavailable(t *testing.T) {
 func TestFinishDoesNotRefundAFailureThatComesAfterItsDeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		lease := claim(t, t.Context(), b.loopOf("w2"), "jobs/a", time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), 0)
 		defer cancel()
@@ -45,34 +45,32 @@ func TestFinishDoesNotRefundAFailureThatComesAfterItsDeadline(t *testing.T) {
 
 func TestARefusedResultEndsItsLeaseUnderAnIdempotencyKey(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{2, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			b.postMany(4, 8)
-			loop := b.loop()
-			results := allDone(b.claimBatch(t.Context(), loop, 4, 4), jsonOfSize(600<<10))
-			results[2].Done.Result = nil
-			for try := range 2 {
-				outcome, _, err := results[0].Lease.Finish(client.WithIdempotencyKey(t.Context(), "one"), results[0].Done, nil, 0)
-				if outcome != client.AttemptParked || !errors.Is(err, client.ErrTooLarge) {
-					t.Errorf("level %d, try %d: Finish gave %s and %v", level, try, outcome, err)
-				}
-				attempts, err := loop.FinishBatch(client.WithIdempotencyKey(t.Context(), "many"), results[1:])
-				if got := outcomesOf(attempts); got != "parked, done, parked" || !errors.Is(err, client.ErrTooLarge) {
-					t.Errorf("level %d, try %d: FinishBatch gave %s and %v", level, try, got, err)
-				}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		b.postMany(4, 8)
+		loop := b.loop()
+		results := allDone(b.claimBatch(t.Context(), loop, 4, 4), jsonOfSize(600<<10))
+		results[2].Done.Result = nil
+		for try := range 2 {
+			outcome, _, err := results[0].Lease.Finish(client.WithIdempotencyKey(t.Context(), "one"), results[0].Done, nil, 0)
+			if outcome != client.AttemptParked || !errors.Is(err, client.ErrTooLarge) {
+				t.Errorf("try %d: Finish gave %s and %v", try, outcome, err)
 			}
-			if n := len(loop.Leases()); n > 0 {
-				t.Errorf("level %d: the loop still renews %d leases", level, n)
+			attempts, err := loop.FinishBatch(client.WithIdempotencyKey(t.Context(), "many"), results[1:])
+			if got := outcomesOf(attempts); got != "parked, done, parked" || !errors.Is(err, client.ErrTooLarge) {
+				t.Errorf("try %d: FinishBatch gave %s and %v", try, got, err)
 			}
-		})
-	}
+		}
+		if n := len(loop.Leases()); n > 0 {
+			t.Errorf("the loop still renews %d leases", n)
+		}
+	})
 }
 
 func TestFinishFailsNoItemForAReusedIdempotencyKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		ctx := client.WithIdempotencyKey(t.Context(), "once")
 		_, _, err := claim(t, ctx, b.loop(), "jobs/a", time.Hour).Finish(ctx, client.Done{}, nil, 0)
 		b.wantError(err, client.ErrRequestIDReused)

@@ -24,7 +24,7 @@ func (b *Board) Runs(ctx context.Context, q *wirepb.RunsQuery, opts ReadOptions)
 }
 
 // Report stores the output, progress and counts of several of the caller's attempts in one command. The board may refuse single
-// reports, and lists those refusals in Result.Results. Report needs feature level 4.
+// reports, and lists those refusals in Result.Results.
 // A job that has its Lease uses [Lease.Logger] and [Lease.Progress] instead.
 func (b *Board) Report(ctx context.Context, attempts ...*boardpb.AttemptReport) (*boardpb.Result, error) {
 	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: attempts}}})

@@ -46,12 +46,8 @@ func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
 	p.WorkerId = randomHex(8)
 	p.Pattern = opts.Pattern
-	p.BacksOffAlone = opts.BackOffAlone
 	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty, RetryForMs: wholeMillis(opts.RetryFor)}
 	p.Policy.FinishesWork = opts.FinishesKept
-	if opts.RideOut != 0 {
-		p.Policy.RideOutMs = new(wholeMillis(max(opts.RideOut, 0)))
-	}
 	return p
 }
 
@@ -69,12 +65,6 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	if err == nil {
 		loop.worker, loop.slot = w, slot
 	}
-	if w.opts.RideOut > 0 && w.b.features.lacks(featureWorkerPolicy) {
-		w.noRideOut.Do(func() {
-			w.report(&Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: boardpb.FieldRidingOut,
-				Message: "the ride-out needs feature level 5, so an outage can park items; upgrade all nodes, and then restart this worker"}})
-		})
-	}
 	return loop, err
 }
 
@@ -90,7 +80,7 @@ func (w *worker) announceDrain(ctx context.Context) {
 	}
 	process := proto.CloneOf(w.process)
 	process.Policy.Draining = true
-	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.features.lacks(featureWorkerPolicy) {
+	for w.b.c.rest(ctx, drainNoticeAfter) == nil {
 		// The call may outlast ctx, because a loop that was left open would make the board go on listing the worker.
 		call, cancel := outlast(ctx, time.Second)
 		loop, err := w.b.OpenLoop(call, LoopOptions{Label: w.opts.Loop.Label, Process: process})

@@ -110,10 +110,6 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
 	stranded := p.Queue.GetStranded()
 	switch {
-	case featureQueueCounts.missingIn(err):
-		w.stop(&Error{cause: err, Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE,
-			Message: "the leader is too old to tell when a queue is empty",
-			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
 	case err != nil:
 		w.stop(err)
 	case p.Running > 0 || p.Queue.GetOpen(): // a job still runs, or more items are expected, so the worker goes on
@@ -180,7 +176,7 @@ func (e *StuckError) Error() string {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))
 		}
 	}
-	advise(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
+	advise(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry %s")
 	advise(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
 	advise(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
 	return text

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
 
@@ -31,9 +29,9 @@ func jobSettings(maxAttempts uint32, maxBytes uint64) *boardpb.BoardSettings {
 		Namespaces: []*boardpb.Namespace{{Pattern: "jobs/*", Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: maxAttempts}}}
 }
 
-func newJobBoard(t *testing.T, nodes int, level uint32, settings *boardpb.BoardSettings, items ...string) *jobBoard {
+func newJobBoard(t *testing.T, nodes int, settings *boardpb.BoardSettings, items ...string) *jobBoard {
 	t.Helper()
-	cluster := clustertest.Start(t, clustertest.Options{Nodes: nodes, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }})
+	cluster := clustertest.Start(t, clustertest.Options{Nodes: nodes})
 	return jobBoardOn(t, cluster, settings, items...)
 }
 
@@ -44,7 +42,7 @@ func jobBoardOn(t *testing.T, cluster *clustertest.Cluster, settings *boardpb.Bo
 	ok(t, "create the board", res, err)
 	b := &jobBoard{Board: c.Board("jobs"), t: t, cluster: cluster, client: c}
 	for _, key := range items {
-		res, err := b.Post(t.Context(), key, []byte(`"input"`))
+		res, err := b.Set(t.Context(), key, []byte(`"input"`), client.SetOptions{})
 		ok(t, "post", res, err)
 	}
 	return b
@@ -94,7 +92,7 @@ func alwaysFails(context.Context, *client.Lease) (client.Done, error) {
 func TestWorkFillsAllSlotsAfterAWaitAndSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 3, 2, jobSettings(0, 0))
+		b := newJobBoard(t, 3, jobSettings(0, 0))
 		const slots = 2 * state.MaxWaits
 		var want []string
 		for i := range slots {
@@ -121,7 +119,7 @@ func TestWorkFillsAllSlotsAfterAWaitAndSurvivesTheLeader(t *testing.T) {
 func TestWorkUntilEmptyWaitsForWhatOthersHold(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/last")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/last")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
 		other, err := b.OpenLoop(t.Context(), client.LoopOptions{})
 		if err != nil {
@@ -151,27 +149,12 @@ func TestWorkUntilEmptyWaitsForWhatOthersHold(t *testing.T) {
 func TestWorkUntilEmptyNamesWhatCannotSucceed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
 		b.enqueue(&boardpb.Item{Key: "jobs/c", Needs: []string{"jobs/b"}})
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, alwaysFails, "jobs/a 1 failed", "jobs/a 2 parked")
 		var stuck *client.StuckError
-		if !errors.As(err, &stuck) || stuck.Parked != 1 || stuck.Stuck != 2 || !strings.Contains(err.Error(), "unpark jobs/a") {
-			t.Errorf("Work returned %v", err)
-		}
-	})
-}
-
-func TestWorkAtLevelOneParksOnlyByTheNamespace(t *testing.T) {
-	t.Parallel()
-	opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 1, jobSettings(0, 0), "jobs/a")
-		b.wantError(b.work(opts, alwaysFails, "jobs/a 1 failed"), client.ErrNotActive)
-		res, err := b.client.SetBoard(t.Context(), "jobs", jobSettings(2, 0), 1)
-		ok(t, "set max_attempts", res, err)
-		var stuck *client.StuckError
-		if err := b.work(opts, alwaysFails, "jobs/a 2 parked"); !errors.As(err, &stuck) {
+		if !errors.As(err, &stuck) || stuck.Parked != 1 || stuck.Stuck != 2 || !strings.Contains(err.Error(), "retry jobs/a") {
 			t.Errorf("Work returned %v", err)
 		}
 	})
@@ -180,7 +163,7 @@ func TestWorkAtLevelOneParksOnlyByTheNamespace(t *testing.T) {
 func TestWorkThatStopsEarlyUsesUpNoAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(1, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(1, 0), "jobs/a")
 		abort := make(chan struct{})
 		b.wantError(b.work(client.WorkOptions{Abort: abort, Duration: 3 * time.Second}, func(ctx context.Context, _ *client.Lease) (client.Done, error) {
 			close(abort)
@@ -199,7 +182,7 @@ func TestWorkThatStopsEarlyUsesUpNoAttempt(t *testing.T) {
 func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(1, 16<<10), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(1, 16<<10), "jobs/a")
 		large := func(context.Context, *client.Lease) (client.Done, error) {
 			return client.Done{Result: fmt.Appendf(nil, "%q", strings.Repeat("x", 60_000))}, nil
 		}
@@ -216,22 +199,14 @@ func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
 func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 1, jobSettings(0, 0))
-		var writers sync.WaitGroup
-		for i := range 100 {
-			writers.Go(func() {
-				for n := range state.IdemPerPrincipal / 100 { // a refusal uses up a key too
-					_, _ = b.Post(client.WithIdempotencyKey(t.Context(), fmt.Sprint(i, "-", n)), "elsewhere/a", []byte("1"))
-				}
-			})
-		}
-		writers.Wait()
-		if _, err := b.Post(t.Context(), "jobs/a", []byte("1")); !errors.Is(err, client.ErrLimitKeys) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		useUpKeys(t, b.Board)
+		if _, err := b.Set(client.WithIdempotencyKey(t.Context(), "one more"), "jobs/a", []byte("1"), client.SetOptions{}); !errors.Is(err, client.ErrLimitKeys) {
 			t.Fatalf("the limit is not reached: %v", err)
 		}
 		producer := dial(t, b.cluster, "producer", b.cluster.Addrs()...).Board("jobs")
 		time.AfterFunc(10*time.Second, func() {
-			if _, err := producer.Post(t.Context(), "jobs/a", []byte("1")); err != nil {
+			if _, err := producer.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -244,15 +219,14 @@ func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
 func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			input, err := l.Input(ctx)
-			if l.Attempt() == 3 {
-				b.wantError(err, client.ErrCompacted)
-				return succeeds(ctx, l)
-			}
 			if err != nil || string(input) != `"input"` {
 				t.Errorf("attempt %d has the input %s, %v", l.Attempt(), input, err)
+			}
+			if l.Attempt() == 3 { // the history has no room for the input by now
+				return succeeds(ctx, l)
 			}
 			for range state.DefaultHistoryVersions * 2 / 3 {
 				res, err := l.Set(ctx, []byte(`"checkpoint"`), client.SetOptions{})
@@ -267,7 +241,7 @@ func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
 func TestWorkRefundsAnItemThatReachesItsOwnIdleSlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		for range 10 {
 			b.wantError(b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Concurrency: 2}, func(_ context.Context, l *client.Lease) (client.Done, error) {
 				if l.Attempt() != 1 {
@@ -284,7 +258,7 @@ func TestAWorkerThatDiedWhileItWaitedCostsNoAttempt(t *testing.T) {
 	t.Parallel()
 	for _, ttl := range []time.Duration{2 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 2, jobSettings(0, 0))
+			b := newJobBoard(t, 1, jobSettings(0, 0))
 			dead := dial(t, b.cluster, "w2", b.cluster.Addrs()...)
 			go func() {
 				_ = dead.Board("jobs").Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Duration: ttl}, alwaysFails)
@@ -300,17 +274,15 @@ func TestAWorkerThatDiedWhileItWaitedCostsNoAttempt(t *testing.T) {
 
 func TestAWorkerKeepsAnItemThatItWaitedFor(t *testing.T) {
 	t.Parallel()
-	for _, level := range []uint32{1, 2} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, level, jobSettings(0, 0))
-			time.AfterFunc(7*time.Second, func() { _, _ = b.Post(t.Context(), "jobs/a", []byte("1")) })
-			ctx, stop := context.WithCancel(t.Context())
-			b.wantError(b.Work(ctx, client.WorkOptions{Pattern: "jobs/*", Duration: time.Minute}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-				stop()
-				time.Sleep(3 * l.Duration())
-				return client.Done{}, ctx.Err()
-			}), nil)
-			b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		time.AfterFunc(7*time.Second, func() { _, _ = b.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{}) })
+		ctx, stop := context.WithCancel(t.Context())
+		b.wantError(b.Work(ctx, client.WorkOptions{Pattern: "jobs/*", Duration: time.Minute}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			stop()
+			time.Sleep(3 * l.Duration())
+			return client.Done{}, ctx.Err()
+		}), nil)
+		b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
+	})
 }

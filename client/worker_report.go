@@ -43,11 +43,7 @@ func (c *Client) secrets() secrets.List {
 // sendReport sends a report in a command of its own. It returns a lasting refusal as a result, and not as an error.
 // An error thus means that a later try may succeed.
 func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardpb.Result, error) {
-	if b.features.lacks(featureReports) {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
-	}
 	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: report}})
-	b.features.learnOfReports(ans.result)
 	if err == nil {
 		_, err = refusal(ans.result)
 	}
@@ -57,8 +53,7 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 	return ans.result, err
 }
 
-// submitLast sends a command that ends the lease, together with the unsent part of the attempt's log. It attaches the log only if
-// the cluster is known to accept that, so that no result is ever refused because of its log.
+// submitLast sends a command that ends the lease, together with the unsent part of the attempt's log.
 // The attempt's counts never arrive later than its result.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	log := l.log.Load()
@@ -83,13 +78,13 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	return ans, err
 }
 
-// attachReport puts a report on a command if the cluster accepts that and the two are small enough together.
+// attachReport puts a report on a command if the two are small enough together.
 // Otherwise it sends only the report's counts now, so that they arrive before the command.
 func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
 	if report == nil {
 		return nil
 	}
-	if b.features.hasReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxBatchBytes {
+	if proto.Size(cmd)+proto.Size(report) <= maxBatchBytes {
 		cmd.WithReport = report
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 func TestAProgressBarStaysVisibleAndPushesNothingOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 5, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, func(_ context.Context, l *client.Lease) (client.Done, error) {
 			printTo(l.Stderr(), "no GPU\n")
 			for i := range 100 {
@@ -38,7 +38,7 @@ func TestAProgressBarStaysVisibleAndPushesNothingOut(t *testing.T) {
 func TestAWorkerThatStopsInAnOutageDeliversTheCountsOfACancelledAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 3, 5, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 3, jobSettings(0, 0), "jobs/a")
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		var over time.Time

@@ -18,8 +18,6 @@ func checkRetryFor(opts WorkOptions) error {
 		problem, fix = fmt.Sprintf("RetryFor %v is not between 0 and 24h", opts.RetryFor), "use a time such as 30 * time.Minute"
 	case opts.MaxAttempts == 1:
 		problem, fix = "RetryFor tries a failed item again, and MaxAttempts 1 forbids that", "leave out MaxAttempts, or use 2 or more"
-	case opts.RideOut != 0:
-		problem, fix = "RetryFor and RideOut are two different rules for outages", "leave out RideOut"
 	case opts.RetryAfter > 0:
 		problem, fix = "with RetryFor the board chooses the pauses, so RetryAfter cannot fix them", "leave out RetryAfter"
 	default:
@@ -38,13 +36,7 @@ func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
 		}
 		w.knowsNamespaces = true
 	}
-	loop, err := w.b.OpenLoop(w.claiming, opts)
-	if featureRetryFor.missingIn(err) {
-		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: "retry_for",
-			Message: "retrying for a time needs feature level 6, and the cluster is below it",
-			Hint:    "upgrade all nodes; until then, use --ride-out, or RideOut in Go"}}
-	}
-	return loop, err
+	return w.b.OpenLoop(w.claiming, opts)
 }
 
 // warnOfNamespaceLimits warns of each namespace whose max_attempts would park an item before the item's pauses add up to RetryFor.

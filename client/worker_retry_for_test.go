@@ -56,7 +56,7 @@ func TestRetryForGivesExtraTriesOnlyToFailuresThatMayPass(t *testing.T) {
 		}, "failed 1s, failed 2s, failed 4s, failed 1s, failed 1s, parked 0s"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 6, jobSettings(0, 0), "jobs/a")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 			var got []string
 			opts := retryingFor(10 * time.Second)
 			opts.MaxAttempts, opts.TimeLimit = 3, 5*time.Second
@@ -77,28 +77,18 @@ func TestRetryForGivesExtraTriesOnlyToFailuresThatMayPass(t *testing.T) {
 func TestRetryForIsRefusedBeforeAnyClaimIfItCannotHold(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 5, jobSettings(0, 0), "jobs/a")
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		for _, opts := range []client.WorkOptions{{RetryFor: -1}, {RetryFor: 25 * time.Hour}, {RetryFor: time.Hour, MaxAttempts: 1},
-			{RetryFor: time.Hour, RideOut: -1}, {RetryFor: time.Hour, RetryAfter: time.Second}} {
+			{RetryFor: time.Hour, RetryAfter: time.Second}} {
 			b.wantError(b.work(opts, succeeds), client.ErrBadRequest)
 		}
-		b.wantError(b.work(retryingFor(time.Hour), succeeds), client.ErrNotActive)
-	})
-}
-
-func TestAnOlderClusterGetsAFailureWithoutItsKind(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 5, jobSettings(0, 0), "jobs/a")
-		_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, returnsNoJSON, "jobs/a 1 failed", "jobs/a 2 parked")
-		b.wantParked("jobs/a", "refused the result")
 	})
 }
 
 func TestAWorkerWarnsOfANamespaceThatCutsRetryForShort(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 6, jobSettings(4, 0))
+		b := newJobBoard(t, 1, jobSettings(4, 0))
 		for d, want := range map[time.Duration]int{7 * time.Second: 0, 8 * time.Second: 1} {
 			opts, heard := retryingFor(d), ""
 			opts.Concurrency, opts.OnError = 4, func(err error) { heard += err.Error() }
@@ -114,7 +104,7 @@ func TestUnderRetryForABadItemTakesNoOtherOfItsBatchWithIt(t *testing.T) {
 	t.Parallel()
 	for _, failure := range []error{errors.New("500"), client.Permanent(errors.New("400"))} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 6, jobSettings(0, 0), "jobs/bad")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/bad")
 			for i := range 15 {
 				b.enqueue(&boardpb.Item{Key: fmt.Sprint("jobs/", i)})
 			}
@@ -155,7 +145,7 @@ func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
 		"many slots at once": {6, func(_, second int) bool { return second < 90 }, `^(slot \d: .*\n){2}slot \d: .*further slots.*$`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 6, jobSettings(0, 0))
+			b := newJobBoard(t, 1, jobSettings(0, 0))
 			for i := range 60 {
 				b.enqueue(&boardpb.Item{Key: fmt.Sprint("jobs/", i)})
 			}
@@ -185,7 +175,7 @@ func TestUnderRetryForTheLastTryReachesAnIdleSlot(t *testing.T) {
 	t.Parallel()
 	for _, loopPerItem := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newJobBoard(t, 1, 6, jobSettings(0, 0), "jobs/long", "jobs/a")
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/long", "jobs/a")
 			opts, healthy := retryingFor(2*time.Second), make(chan int, 1)
 			opts.Concurrency, opts.LoopPerItem = 2, loopPerItem
 			b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {

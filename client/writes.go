@@ -4,14 +4,16 @@ import (
 	"context"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keys/keyset"
 )
 
 // writes are the operations that a Board and a Loop share; they differ only in the
 // identity under which a command is sent. All of them block until there is a Result or
-// ctx ends. An outcome other than ok (a conflict, say) is an error only under Config.Strict.
+// ctx ends. An outcome other than ok (a conflict, say) is an error.
 type writes struct {
-	c    *Client
-	send func(context.Context, *boardpb.Command) (*boardpb.Result, error)
+	c     *Client
+	board *Board
+	send  func(context.Context, *boardpb.Command) (*boardpb.Result, error)
 }
 
 // SetOptions of a set. The zero value means: the key must not exist now.
@@ -36,7 +38,7 @@ type AppendOptions struct {
 	Fence      *boardpb.LeaseRef
 	Cites      []string
 	Summary    string
-	Unique     bool // where the namespace is unique: an item that is there already is not added again, Result.DuplicateOf names it
+	Unique     bool // an item that is there already is not added again, Result.DuplicateOf names it; refused unless the namespace is unique
 
 	Attachments []*boardpb.Attachment // from Board.Upload
 }
@@ -47,8 +49,8 @@ type DeleteOptions struct {
 	Generation uint64
 }
 
-// Set stores a JSON value. If the key is not at the version named, the outcome is a
-// conflict that carries the current version, author and value.
+// Set stores a JSON value. If the key is not at the version named, the error is
+// ErrConflict, and the Result carries the current version, author and value.
 func (w writes) Set(ctx context.Context, key string, value []byte, opts SetOptions) (*boardpb.Result, error) {
 	op := &boardpb.Set{
 		Key: key, Value: value, IfVersion: opts.IfVersion, Overwrite: opts.Overwrite, Generation: opts.Generation,
@@ -57,16 +59,34 @@ func (w writes) Set(ctx context.Context, key string, value []byte, opts SetOptio
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
 }
 
-// Post puts an item into a leased namespace: its first version, for which no lease is
-// needed. An item that is there already is a conflict.
-//
-// Deprecated: Use [Board.PostAll], or [Board.Enqueue] for a single commit. They also set priorities, delays and prerequisites.
-func (w writes) Post(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
-	return w.Set(ctx, key, value, SetOptions{})
-}
-
 // Append adds an item to an append key; it never conflicts.
 func (w writes) Append(ctx context.Context, key string, value []byte, opts AppendOptions) (*boardpb.Result, error) {
+	if opts.Unique {
+		if err := w.board.requireUnique(ctx, key); err != nil {
+			return nil, err
+		}
+	}
+	return w.append(ctx, key, value, opts)
+}
+
+// requireUnique refuses a key whose namespace does not look for equal values. The board would add a duplicate, and only warn.
+func (b *Board) requireUnique(ctx context.Context, key string) error {
+	described, _, err := b.Describe(ctx, ReadOptions{})
+	if err != nil {
+		return err
+	}
+	for _, space := range described.GetHead().GetSettings().GetNamespaces() {
+		if space.Unique && keyset.Match(space.Pattern, key) {
+			return nil
+		}
+	}
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_WRONG_MODE, Field: "unique", Key: key,
+		Message: key + " is not in a unique namespace, so the board cannot look for an equal value; nothing was added",
+		Hint:    `use a key such as findings/NAME, give the namespace "unique: true" in the board's schema, or leave out Unique`}}
+}
+
+// append is Append for which Unique is only a wish.
+func (w writes) append(ctx context.Context, key string, value []byte, opts AppendOptions) (*boardpb.Result, error) {
 	op := &boardpb.Append{
 		Key: key, Value: value, Generation: opts.Generation, Source: opts.Source, ForClaim: opts.ForClaim, Fence: opts.Fence,
 		Cites: opts.Cites, Summary: opts.Summary, Attachments: opts.Attachments, Unique: opts.Unique,
@@ -87,17 +107,6 @@ func (w writes) Delete(ctx context.Context, key string, opts DeleteOptions) (*bo
 func (w writes) Invalidate(ctx context.Context, ref, reason string) (*boardpb.Result, error) {
 	op := &boardpb.Invalidate{Ref: ref, Reason: reason}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Invalidate{Invalidate: op}})
-}
-
-// Reopen makes a done item claimable again (orchestrator, operator).
-func (w writes) Reopen(ctx context.Context, key string) (*boardpb.Result, error) {
-	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: key}}})
-}
-
-// Unpark makes a parked item claimable again, with all its attempts (orchestrator,
-// supervisor, operator).
-func (w writes) Unpark(ctx context.Context, key string) (*boardpb.Result, error) {
-	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key}}})
 }
 
 // ForceRelease fences the holder of a key off and frees it (operator).

@@ -26,7 +26,7 @@ func TestTheGrantsOfUnansweredClaimsGoBackOnceTheTokenIsReplaced(t *testing.T) {
 				b := g.client(client.Config{Dialer: g.Dialer("w1"), TokenFunc: func() (string, error) { return *token.Load(), nil }}).Board("default")
 				loops := make([]*client.Loop, calls)
 				for i := range loops {
-					_, err := b.Post(ctx, fmt.Sprint("claims/", i), []byte(`1`))
+					_, err := b.Set(ctx, fmt.Sprint("claims/", i), []byte(`1`), client.SetOptions{})
 					wantError(t, "post", err, nil)
 					loops[i], err = b.OpenLoop(ctx, client.LoopOptions{TTL: 5 * time.Minute})
 					wantError(t, "open a loop", err, nil)

@@ -2,6 +2,7 @@ package typed_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log"
 	"strings"
@@ -74,17 +75,29 @@ func TestAWorkerThatRanNoJobNamesThePatternForNestedItems(t *testing.T) {
 	}
 }
 
-func TestAMisnamedInputFieldWarnsOrParks(t *testing.T) {
-	board, logged := boardtest.New(t), untilLogged(t)
-	for strict, want := range map[bool]client.AttemptOutcome{false: client.AttemptDone, true: client.AttemptParked} {
+func TestAnInputThatDoesNotFitItsTypeParks(t *testing.T) {
+	type request struct {
+		ID         int
+		UserPrompt string
+		Model      string `json:",omitzero"`
+	}
+	board := boardtest.New(t)
+	for name, c := range map[string]struct{ input, advice string }{
+		"misspelt": {`{"id":1,"user_prompt":"hi"}`, `json:"user_prompt"`},
+		"renamed":  {`{"id":1,"question":"hi"}`, "omitzero"},
+		"extra":    {`{"id":1,"userprompt":"hi","seen":true}`, ""},
+		"lacking":  {`{"id":1}`, ""},
+	} {
 		var got client.Attempt
-		opts := typed.WorkOptions{Pattern: fmt.Sprint("claims/", strict), UntilEmpty: true, Strict: strict, OnItem: func(a client.Attempt) { got = a }}
-		wantError(t, typed.Post(t.Context(), board, opts.Pattern, map[string]string{"user_prompt": "hi"}), nil)
-		if err := typed.Work(t.Context(), board, opts, returnInput[struct{ UserPrompt string }]); got.Outcome != want {
-			t.Errorf("%s ended with %v, %v", opts.Pattern, got, err)
+		opts := typed.WorkOptions{Pattern: "claims/" + name, UntilEmpty: true, OnItem: func(a client.Attempt) { got = a }}
+		wantError(t, typed.Post(t.Context(), board, opts.Pattern, json.RawMessage(c.input)), nil)
+		_ = typed.Work(t.Context(), board, opts, returnInput[request])
+		if (got.Outcome == client.AttemptParked) != (c.advice != "") {
+			t.Errorf("%s ended with %v", name, got)
+		} else if c.advice != "" {
+			wantWords(t, got.Err, "UserPrompt", c.advice)
 		}
 	}
-	wantWords(t, context.Cause(logged), "UserPrompt", `json:"user_prompt"`)
 }
 
 func TestEachCallNamesTheCommandThatDeclaresItsKey(t *testing.T) {

@@ -123,9 +123,8 @@ func withoutLogin(endpoints []string) (client.Config, error) {
 	return cfg, nil
 }
 
-// Dial is Connect with your own settings. It reads no variable, and always sets Strict.
+// Dial is Connect with your own settings. It reads no variable.
 func Dial(cfg client.Config, board string) (*Board, error) {
-	cfg.Strict = true
 	conn, err := client.Dial(cfg)
 	if err != nil {
 		return nil, err

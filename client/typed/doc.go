@@ -2,7 +2,7 @@
 //
 //	board, err := typed.Connect(ctx)
 //	...
-//	err = typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", Strict: true}, func(ctx context.Context, job *typed.Job[string]) (int, error) {
+//	err = typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*"}, func(ctx context.Context, job *typed.Job[string]) (int, error) {
 //		return len(job.Input), nil
 //	})
 //

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/typed/internal/roundtrip"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
@@ -75,29 +76,45 @@ func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, 
 	return answer, nil
 }
 
-// Mutate stores and returns what fn makes of a key's value. For a key without a value, fn gets the zero T.
+// Mutate stores and returns what fn makes of a key's value. A key without a value gives client.ErrNotFound; see [MutateOrCreate].
 // The callers of one process take turns. If somebody else writes in between, it calls fn again, up to three times,
 // and then returns client.ErrConflict. If many processes change the key, call Mutate inside [WithLock].
 // It refuses a value with a field that T lacks, because the write would drop that field.
 // Where T has the type any, a number is decoded as a json.Number.
 func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, error)) (stored T, err error) {
+	return mutate(ctx, b, key, nil, fn)
+}
+
+// MutateOrCreate is [Mutate] for a key that may have no value yet. fn then gets initial.
+func MutateOrCreate[T any](ctx context.Context, b *Board, key string, initial T, fn func(T) (T, error)) (stored T, err error) {
+	// As JSON, the value reaches each try unchanged, even if fn has written into a map or slice of it.
+	ifMissing, err := encodeValue("the initial value for "+key, initial)
+	if err != nil {
+		return stored, err
+	}
+	return mutate(ctx, b, key, ifMissing, fn)
+}
+
+func mutate[T any](ctx context.Context, b *Board, key string, ifMissing []byte, fn func(T) (T, error)) (stored T, err error) {
 	var next T
 	_, err = b.board.Mutate(ctx, key, func(entry *boardpb.Entry) (_ []byte, err error) {
-		var current T
+		text := ifMissing
 		if entry != nil {
-			from := json.NewDecoder(bytes.NewReader(entry.Value))
-			from.DisallowUnknownFields()
-			from.UseNumber()
-			if err := from.Decode(&current); err != nil {
-				return nil, fmt.Errorf("%s does not fit the type %T: %w", key, current, err)
-			}
+			text = entry.Value
+		} else if ifMissing == nil {
+			return nil, fmt.Errorf("%w: %s has no value to change; check the key, or give a first value with typed.MutateOrCreate", client.ErrNotFound, key)
+		}
+		var current T
+		from := json.NewDecoder(bytes.NewReader(text))
+		from.DisallowUnknownFields()
+		from.UseNumber()
+		if err := from.Decode(&current); err != nil {
+			return nil, fmt.Errorf("%s does not fit the type %T: %w", key, current, err)
 		}
 		if next, err = fn(current); err != nil {
 			return nil, err
 		}
-		text, loss, err := encodeValue("the value for "+key, next)
-		warnOfLoss("the value for "+key, loss)
-		return text, err
+		return encodeValue("the value for "+key, next)
 	})
 	if err != nil {
 		return stored, b.explainUndeclared(ctx, err, key, asShared)
@@ -107,11 +124,10 @@ func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, err
 
 // Append adds a value to a key such as findings/api, and returns its ref. cites are the refs that it rests on.
 func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...string) (ref string, err error) {
-	text, loss, err := encodeValue("the value for "+key, value)
+	text, err := encodeValue("the value for "+key, value)
 	if err != nil {
 		return "", err
 	}
-	warnOfLoss("the value for "+key, loss)
 	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
 	if err != nil {
 		return "", b.explainUndeclared(ctx, err, key, asAppended)
@@ -159,12 +175,17 @@ func encode(what string, value any) ([]byte, error) {
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
 }
 
-// decode gives the zero T for a value that is absent.
+// decode gives the zero T for a value that is absent. It refuses a value with a field that seems to have another name in T, because
+// the caller would go on with an empty one.
 func decode[T any](what string, text []byte) (value T, err error) {
-	if len(text) > 0 {
-		if err = json.Unmarshal(text, &value); err != nil {
-			err = fmt.Errorf("%s does not fit the type %T: %w", what, value, err)
-		}
+	if len(text) == 0 {
+		return value, nil
 	}
-	return value, err
+	if err := json.Unmarshal(text, &value); err != nil {
+		return value, fmt.Errorf("%s does not fit the type %T: %w", what, value, err)
+	}
+	if mismatch := roundtrip.Mismatched[T](text); mismatch != nil {
+		return value, fmt.Errorf("%s does not fit the type %T: %w", what, value, mismatch)
+	}
+	return value, nil
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func increment(ctx context.Context, board *typed.Board) error {
-	_, err := typed.Mutate(ctx, board, "draft", func(n int64) (int64, error) { return n + 1, nil })
+	_, err := typed.MutateOrCreate(ctx, board, "draft", 0, func(n int64) (int64, error) { return n + 1, nil })
 	return err
 }
 
@@ -36,6 +36,20 @@ func dial(t *testing.T, endpoint string) *typed.Board {
 	wantError(t, err, nil)
 	t.Cleanup(func() { _ = board.Close() })
 	return board
+}
+
+func TestMutateRefusesAMissingKey(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	double := func(n int64) (int64, error) { return 2 * n, nil }
+	_, err := typed.Mutate(ctx, board, "draft", double)
+	wantError(t, err, client.ErrNotFound)
+	wantWords(t, err, "typed.MutateOrCreate")
+	for range 2 {
+		_, err = typed.MutateOrCreate(ctx, board, "draft", 5, double)
+		wantError(t, err, nil)
+	}
+	wantCounter(t, board, 20)
 }
 
 func TestEightJobsMakeAThousandIncrementsWithoutAnError(t *testing.T) {
@@ -91,11 +105,11 @@ func TestAcrossFourProcessesEachIncrementCountsOrNamesTheFix(t *testing.T) {
 	wantCounter(t, dial(t, endpoint), total.Load())
 }
 
-func TestAStrictJobsViewHasTheFindingsOfTheWorkersEarlierJobs(t *testing.T) {
+func TestAJobsViewHasTheFindingsOfTheWorkersEarlierJobs(t *testing.T) {
 	t.Parallel()
 	ctx, board, seen := t.Context(), boardtest.New(t), ""
 	wantError(t, typed.PostAll(ctx, board, []typed.Item[string]{{Key: "claims/a", Input: "apples"}, {Key: "claims/b", Input: "pears"}}), nil)
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true}
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
 	wantError(t, typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[string]) (string, error) {
 		view, _, err := board.Client().View(ctx, &wirepb.ViewQuery{Subscribe: []string{"findings/*"}, Nonce: "0123456789"}, client.ReadOptions{})
 		if err != nil {

@@ -24,7 +24,7 @@ func TestWithLockKeepsGoroutinesApart(t *testing.T) {
 			return typed.WithLock(t.Context(), board, "deploy", func(ctx context.Context) error {
 				read, err := typed.Get[int](ctx, board, "draft")
 				if err == nil {
-					_, err = typed.Mutate(ctx, board, "draft", func(int) (int, error) { return read.Value + 1, nil })
+					_, err = typed.MutateOrCreate(ctx, board, "draft", 0, func(int) (int, error) { return read.Value + 1, nil })
 				}
 				return err
 			})

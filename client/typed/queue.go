@@ -38,11 +38,10 @@ func PostTo[T any](ctx context.Context, b *Board, queue string, input T) (key st
 }
 
 func postTo[T any](ctx context.Context, b *Board, queue string, input T, item *boardpb.Item, opts client.PostToOptions) (*boardpb.Result, error) {
-	value, loss, err := encodeValue("the input for "+queue, input)
+	value, err := encodeValue("the input for "+queue, input)
 	if err != nil {
 		return nil, err
 	}
-	warnOfLoss("the input for "+queue, loss)
 	item.Value = value
 	_, posted, err := b.board.PostTo(ctx, queue, []*boardpb.Item{item}, opts)
 	if err != nil {
@@ -59,15 +58,10 @@ func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 
 func postAll[T any](ctx context.Context, b *Board, items []Item[T], opts client.PostAllOptions) error {
 	list := make([]*boardpb.Item, len(items))
-	warned := false
 	for i, item := range items {
-		value, loss, err := encodeValue("the input of "+item.Key, item.Input)
+		value, err := encodeValue("the input of "+item.Key, item.Input)
 		if err != nil {
 			return err
-		}
-		if !warned {
-			warnOfLoss("the input of "+item.Key, loss)
-			warned = loss != nil
 		}
 		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds(),
 			Assignee: item.For}

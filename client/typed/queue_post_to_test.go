@@ -25,7 +25,7 @@ func TestAJobThatRunsAgainPostsEachChildOnceInAnyOrderAndPastSkippedSteps(t *tes
 	t.Parallel()
 	board, keys := boardtest.New(t), map[int][]string{}
 	wantError(t, typed.Post(t.Context(), board, "claims/parent", 0), nil)
-	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true, Strict: true}
+	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true}
 	wantError(t, typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (string, error) {
 		values := []int{1, 1, 2, 3, 3, 3}
 		if job.Attempt > 1 {

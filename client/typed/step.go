@@ -14,7 +14,7 @@ import (
 // so that the worker can act on it; see [client.Lease.Step]. Inside fn, report the cost with job.Lease.Add.
 //
 // The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
-// unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and any other worker warns.
+// unexported field or an int in an any, the item is parked.
 // A field with the tag json:"-" is left out without a warning. An unchanged answer from the SDK of OpenAI or Anthropic
 // is stored as the provider sent it, which is the text that the answer's method RawJSON returns.
 func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
@@ -28,7 +28,7 @@ func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (
 		var text []byte
 		text, readBack, err = encodeStep(what, value)
 		if err != nil {
-			return text, &steps.ValueError{Cause: err}
+			return nil, &steps.ValueError{Cause: err}
 		}
 		return text, nil
 	})
@@ -44,7 +44,7 @@ func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (
 	return result, nil
 }
 
-// encodeStep returns both an encoding and an error if the value can be stored only in part.
+// encodeStep refuses a value that does not come back from its JSON unchanged.
 // If it has decoded the encoding to check it, it returns that value too.
 func encodeStep[T any](what string, value T) ([]byte, *T, error) {
 	if text := roundtrip.Original(value); text != nil {
@@ -59,7 +59,7 @@ func encodeStep[T any](what string, value T) ([]byte, *T, error) {
 		return nil, nil, fmt.Errorf("%s cannot be read back, because %w; use a concrete type that JSON can decode", what, err)
 	}
 	if loss := roundtrip.Compare(value, decoded); loss != nil {
-		return text, &decoded, notKept(what, loss)
+		return nil, nil, notKept(what, loss)
 	}
 	return text, &decoded, nil
 }

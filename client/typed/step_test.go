@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log"
 	"strings"
 	"testing"
 	"time"
@@ -14,14 +13,14 @@ import (
 	"raftboard/client/typed/boardtest"
 )
 
-func TestAStrictWorkerParksAfterOneRunWhatJSONDoesNotKeep(t *testing.T) {
+func TestAWorkerParksAfterOneRunWhatJSONDoesNotKeep(t *testing.T) {
 	t.Parallel()
 	ctx, board, attempts := t.Context(), boardtest.New(t), map[string]client.Attempt{}
 	reasons := map[string]string{"claims/step": "value.hidden", "claims/interface": "concrete type", "claims/result": "UTF-8"}
 	for key := range reasons {
 		wantError(t, typed.Post(ctx, board, key, 0), nil)
 	}
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true, OnItem: func(a client.Attempt) { attempts[a.Key] = a }}
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, OnItem: func(a client.Attempt) { attempts[a.Key] = a }}
 	_ = typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (string, error) {
 		switch job.Key {
 		case "claims/step":
@@ -64,7 +63,7 @@ func TestAModelsAnswerIsStoredAsItWasSentUnlessTheJobHasChangedIt(t *testing.T) 
 	for key := range answers {
 		wantError(t, typed.Post(ctx, board, key, 0), nil)
 	}
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true, OnItem: func(a client.Attempt) {
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, OnItem: func(a client.Attempt) {
 		if parked := a.Outcome == client.AttemptParked; parked != (a.Key == "claims/changed") {
 			t.Errorf("an attempt ended with %v", a)
 		}
@@ -83,7 +82,7 @@ func TestNoWriteGarblesAModelsAnswer(t *testing.T) {
 	wantError(t, typed.Post(ctx, board, "claims/a", answer), nil)
 	_, err := typed.Append(ctx, board, "findings/a", answer)
 	wantError(t, err, nil)
-	_, err = typed.Mutate(ctx, board, "draft", func(*toolCall) (*toolCall, error) { return answer, nil })
+	_, err = typed.MutateOrCreate(ctx, board, "draft", nil, func(*toolCall) (*toolCall, error) { return answer, nil })
 	wantError(t, err, nil)
 	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
 	wantError(t, typed.Work(ctx, board, opts, func(_ context.Context, job *typed.Job[*toolCall]) (*toolCall, error) {
@@ -96,49 +95,18 @@ func TestNoWriteGarblesAModelsAnswer(t *testing.T) {
 	}
 }
 
-// It is not parallel, because it replaces the output of the default logger.
-func TestWhatMayBeWrongButIsNoErrorIsLogged(t *testing.T) {
-	ctx, board := t.Context(), boardtest.New(t)
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-
-	lossy := draft{"a", 1}
-	wantError(t, typed.Post(ctx, board, "claims/a", lossy), nil)
-	_, err := typed.Append(ctx, board, "findings/a", lossy)
-	wantError(t, err, nil)
-	_, err = typed.Mutate(ctx, board, "draft", func(draft) (draft, error) { return lossy, nil })
-	wantError(t, err, nil)
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
-	wantError(t, typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[draft]) (draft, error) {
-		for range 2 {
-			_, err := typed.Step(ctx, job, "ask", func() (draft, error) { return lossy, nil })
-			wantError(t, err, nil)
-		}
-		return lossy, nil
-	}), nil)
-	for result, err := range typed.Results[draft](ctx, board, "claims/*") {
-		if err != nil || result.RepeatedStep != "ask" || len(result.Warnings) != 1 {
-			t.Errorf("got %v, %v", result, err)
-		}
+func TestNoWriteDropsAPartOfItsValue(t *testing.T) {
+	t.Parallel()
+	ctx, board, lossy := t.Context(), boardtest.New(t), draft{"a", 1}
+	_, postTo := typed.PostTo(ctx, board, "claims/q", lossy)
+	_, appended := typed.Append(ctx, board, "findings/a", lossy)
+	_, mutated := typed.MutateOrCreate(ctx, board, "draft", draft{}, func(draft) (draft, error) { return lossy, nil })
+	posted := typed.PostAll(ctx, board, []typed.Item[draft]{{Key: "claims/a"}, {Key: "claims/b", Input: lossy}})
+	for _, err := range []error{postTo, appended, mutated, posted, typed.Answer(ctx, board, "claims/a", lossy)} {
+		wantWords(t, err, "value.hidden", "is not exported")
 	}
-
-	loop, err := board.Client().OpenLoop(ctx, client.LoopOptions{})
-	wantError(t, err, nil)
-	var lock *client.Lock
-	for range 2 {
-		lock, _, err = loop.Lock(ctx, []string{"deploy"}, client.LockOptions{})
-		wantError(t, err, nil)
-	}
-	_, err = board.Client().Unlock(ctx, []string{"deploy"}, client.UnlockOptions{Force: true})
-	wantError(t, err, nil)
-	<-lock.Context().Done()
-	wantError(t, lock.Unlock(ctx), nil)
-
-	for _, words := range []string{"the input of claims/a", "the value for findings/a", "the value for draft", "the result of the step",
-		"the result: value.hidden", "has already run", "the result may be wrong", "holds already", "a lock was lost"} {
-		if !strings.Contains(logged.String(), words) {
-			t.Errorf("the log lacks %q", words)
-		}
+	for _, key := range []string{"claims/a", "findings/a", "draft"} {
+		_, err := typed.Get[draft](ctx, board, key)
+		wantError(t, err, client.ErrNotFound)
 	}
 }

@@ -87,11 +87,10 @@ func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys [
 // Answer completes an item that was posted for the caller. It logs a warning if no job is going to use the answer.
 // See [client.Board.Answer] for repeats, and for a question that changes.
 func Answer[T any](ctx context.Context, b *Board, key string, value T) error {
-	text, loss, err := encodeValue("the answer to "+key, value)
+	text, err := encodeValue("the answer to "+key, value)
 	if err != nil {
 		return err
 	}
-	warnOfLoss("the answer to "+key, loss)
 	res, err := b.board.Answer(ctx, key, text)
 	if err == nil && res.Message != "" {
 		slog.Warn("raftboard: "+res.Message, "item", key)

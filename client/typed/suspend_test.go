@@ -17,7 +17,7 @@ func TestAJobWaitsForAChildAPersonAndTheClock(t *testing.T) {
 	t.Parallel()
 	ctx, board, childRuns := t.Context(), boardtest.New(t), 0
 	wantError(t, typed.Post(ctx, board, "claims/parent", 0), nil)
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true, OnItem: func(a client.Attempt) {
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, OnItem: func(a client.Attempt) {
 		if wantError(t, a.Err, nil); a.Wait == "both" {
 			wantError(t, typed.Answer(ctx, board, "claims/ask/parent", 2), nil)
 		}
@@ -51,7 +51,7 @@ func TestAPatternCoversTheChildrenThatARunRepeatsOrSkips(t *testing.T) {
 		wantError(t, err, nil)
 		return typed.PostChildren(ctx, board, []typed.Item[int]{{Key: fmt.Sprint("claims/part/", n), Input: n}})
 	}
-	opts := typed.WorkOptions{Pattern: "claims/**", UntilEmpty: true, Strict: true}
+	opts := typed.WorkOptions{Pattern: "claims/**", UntilEmpty: true}
 	wantError(t, typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
 		if job.Key != "claims/parent" {
 			return job.Input, nil
@@ -86,7 +86,7 @@ func TestARetryRepeatsTheWaitForAQuestionThatNoWorkerHasTaken(t *testing.T) {
 	ctx, board, question := t.Context(), boardtest.New(t), ""
 	wantError(t, typed.Post(ctx, board, "claims/parent", 0), nil)
 	work := func() error {
-		opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true}
+		opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
 		return typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (answer int, err error) {
 			if job.Key != "claims/parent" {
 				return -1, nil

@@ -34,12 +34,9 @@ func TestAJobResumesAndTheNextOneGetsItsResult(t *testing.T) {
 	wantError(t, typed.PostAll(ctx, board, items), nil)
 	wantError(t, typed.Post(ctx, board, "claims/a", "a"), nil)
 	wantError(t, typed.Post(ctx, board, "claims/a", "other"), client.ErrExists)
-	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, RetryAfter: time.Millisecond, RideOut: -1}
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, RetryAfter: time.Millisecond}
 	wantError(t, typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[string]) (draft, error) {
-		d, err := typed.Step(ctx, job, "write", func() (draft, error) { paid++; return draft{job.Input, 1}, nil })
-		if d.hidden != 0 {
-			t.Error("the first attempt sees more than a later one would")
-		}
+		d, err := typed.Step(ctx, job, "write", func() (draft, error) { paid++; return draft{Text: job.Input}, nil })
 		if job.Attempt == 1 {
 			return d, errors.New("it crashed")
 		}
@@ -93,9 +90,9 @@ func TestMutateLosesNothingOfOthers(t *testing.T) {
 	t.Parallel()
 	ctx, board, calls := t.Context(), boardtest.New(t), 0
 	count := func(m map[string]int) (map[string]int, error) { return map[string]int{"n": m["n"] + 1}, nil }
-	_, err := typed.Mutate(ctx, board, "draft", func(map[string]int) (map[string]int, error) {
+	_, err := typed.MutateOrCreate(ctx, board, "draft", nil, func(map[string]int) (map[string]int, error) {
 		calls++
-		_, err := typed.Mutate(ctx, board, "draft", count)
+		_, err := typed.MutateOrCreate(ctx, board, "draft", nil, count)
 		return nil, err
 	})
 	wantError(t, err, client.ErrConflict)

@@ -35,8 +35,8 @@ type Job[T any] struct {
 
 // Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
 // Wrap it in client.Permanent to park the item, or in client.RetryAfter to postpone it. An input that does not fit In
-// parks the item, as does a result that is too large or cannot be encoded. Set opts.Strict, which also parks the item if
-// JSON drops a part of the result, if the type In misnames a field of the input, or if a [Step] could give a wrong value.
+// parks the item, as does a result that is too large or cannot be encoded. So does a result of which JSON would drop a part,
+// and a [Step] that could give a wrong value.
 //
 // With UntilEmpty, Work also waits for the items that other workers hold, and logs that after 10 s without a job.
 //
@@ -79,7 +79,7 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 	err := b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
 		jobs.addJobs(1)
 		defer jobs.addJobs(-1)
-		result, err := attempt(ctx, b, lease, opts.Strict, fn)
+		result, err := attempt(ctx, lease, fn)
 		return client.Done{Result: result}, err
 	})
 	if err == nil && opts.UntilEmpty && !jobs.hadJob {
@@ -92,7 +92,7 @@ func isOutage(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
 
-func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, strict bool, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
+func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
 		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
 	for _, need := range lease.Needs() {
@@ -104,7 +104,7 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, st
 	} else if err != nil {
 		return nil, err
 	}
-	if job.Input, err = decodeInput[In](b, job.Key, input, strict); err != nil {
+	if job.Input, err = decode[In]("the input", input); err != nil {
 		return nil, client.Permanent(err)
 	}
 	for _, warning := range job.Warnings {
@@ -123,28 +123,9 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, st
 	if err != nil {
 		return nil, err
 	}
-	return encodeResult(lease, value, strict)
-}
-
-func encodeResult[T any](lease *client.Lease, value T, strict bool) ([]byte, error) {
-	// A strict worker stores an answer from a model's SDK as the provider sent it. Other workers prefer the form of encoding/json,
-	// because the readers of their results may rely on that.
-	if strict {
-		if text := roundtrip.Original(value); text != nil {
-			return text, nil
-		}
+	if text := roundtrip.Original(value); text != nil { // an answer from a model's SDK is stored as the provider sent it
+		return text, nil
 	}
-	text, loss, err := encodeValue("the result", value)
-	if err != nil {
-		return nil, client.Permanent(err)
-	}
-	if loss != nil {
-		err := notKept("the result", loss)
-		if strict {
-			return nil, client.Permanent(err)
-		}
-		lease.Logger().Warn(err.Error())
-		slog.Warn("raftboard: "+err.Error(), "item", lease.Key())
-	}
-	return text, nil
+	text, err := encodeValue("the result", value)
+	return text, client.Permanent(err)
 }

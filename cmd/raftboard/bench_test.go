@@ -49,7 +49,7 @@ func BenchmarkAcknowledged(b *testing.B) {
 		{"claim or release", func(w, n int) (res *boardpb.Result, err error) {
 			if lease := leases[w]; lease != nil {
 				leases[w] = nil
-				return lease.Release(ctx)
+				return lease.GiveBack(ctx)
 			}
 			leases[w], res, err = loops[w].Claim(ctx, fmt.Sprintf("claims/%d", w), client.ClaimOptions{})
 			return res, err

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/client"
 	"raftboard/client/typed"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/system/concurrent"
@@ -109,7 +110,7 @@ func TestChildrenAndTheSavedLoginFollowTheClusterToANewNode(t *testing.T) {
 	}
 	board, err := typed.Connect(t.Context())
 	c.check(err)
-	_, err = board.Client().Post(t.Context(), "claims/typed", []byte("1"))
+	_, err = board.Client().Set(t.Context(), "claims/typed", []byte("1"), client.SetOptions{})
 	c.check(err)
 	c.check(board.Close())
 	if _, _, status := raftboard(t, user.dir, []string{"RAFTBOARD_ENDPOINTS=" + unusedAddr()}, "list"); status == 0 {

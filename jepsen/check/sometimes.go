@@ -66,7 +66,7 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 		case r.Command.Board != h.Run.Board:
 		case r.Result.Replayed:
 			n[Resent]++
-		case r.Command.GetUnpark() != nil && r.OK():
+		case retriesParked(r.Command) && r.Result.GetTally().GetChanged() > 0:
 			n[Unparked]++
 		case lost(r.Result):
 			n[FencedWrite]++
@@ -290,4 +290,8 @@ func overlapping(h *history.History) (found []Finding) {
 		last[op.Client] = op
 	}
 	return found
+}
+
+func retriesParked(c *boardpb.Command) bool {
+	return slices.Contains(c.GetRetryItems().GetItems().GetStatuses(), boardpb.ItemStatus_ITEM_STATUS_PARKED)
 }

@@ -26,7 +26,7 @@ const (
 // workDemand is the cell W5 × N7: what a run of it must have met.
 var workDemand = check.Demand{
 	States:      []check.State{check.LeaderChange, check.Reclaim, check.FencedWrite, check.Renewed, check.FeedResumed, check.Unparked, check.BatchedStep, check.SharedStep, check.Blocked, check.Chained},
-	Kinds:       []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete, history.Fail, history.Unpark, history.Mutate},
+	Kinds:       []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete, history.Fail, history.Retry, history.Mutate},
 	BeforeFault: 100,
 }
 

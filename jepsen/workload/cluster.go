@@ -105,11 +105,11 @@ func (e Env) dice(client int) *rand.Rand { return rand.New(rand.NewPCG(e.Seed, u
 // rest waits, unless ctx ends first: then it is false.
 func rest(ctx context.Context, d time.Duration) bool { return concurrent.Sleep(ctx, d) == nil }
 
-// call records one operation: it begins, runs do, and ends with what do was told.
+// call records one operation: it begins, runs do, and ends with what do was told. An outcome is no error, as over HTTP.
 func (e Env) call(ctx context.Context, op history.Op, do func(context.Context) (*boardpb.Result, error)) (*boardpb.Result, error) {
 	op.Board = e.Board
 	rec := e.Log.Begin(op)
-	res, err := do(client.WithCallID(context.WithValue(ctx, callID{}, rec.CallID()), rec.CallID()))
+	res, err := client.SplitOutcome(do(client.WithCallID(context.WithValue(ctx, callID{}, rec.CallID()), rec.CallID())))
 	e.Log.End(rec, func(o *history.Op) {
 		if settle(o, res, err); o.Kind == history.Complete {
 			o.Result.Next = history.NextGrant(res)
@@ -134,6 +134,7 @@ func (e Env) mutate(ctx context.Context, op history.Op, value func() string, do 
 		last = history.Args{Value: value(), IfVersion: cur.GetVersion()}
 		return []byte(last.Value), nil
 	})
+	res, err = client.SplitOutcome(res, err)
 	unreported := ""
 	if err != nil && res.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT {
 		unreported, err = err.Error(), nil // the write is decided; the report of it got no answer

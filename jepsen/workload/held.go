@@ -21,10 +21,10 @@ type heldLease interface {
 	LetGo()
 	Complete(ctx context.Context, result []byte, resultsKey string) (*boardpb.Result, error)
 	Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error)
-	Release(ctx context.Context) (*boardpb.Result, error)
 	Postpone(ctx context.Context, retryAfter time.Duration) (*boardpb.Result, error)
 
 	loopID() string
+	release(ctx context.Context) (*boardpb.Result, error)
 	completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error)
 	renew(ctx context.Context) (*boardpb.Result, error)
 	renewLoop(ctx context.Context) (*boardpb.Result, error)
@@ -50,6 +50,8 @@ func (l grpcLease) loopID() string { return l.Loop().ID() }
 func (l grpcLease) completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error) {
 	return heldOverGRPC(l.CompleteAndClaimNext(work, done, pattern, opts))
 }
+
+func (l grpcLease) release(ctx context.Context) (*boardpb.Result, error) { return l.GiveBack(ctx) }
 
 func (l grpcLease) renew(ctx context.Context) (*boardpb.Result, error) { return l.Heartbeat(ctx, 0) }
 

@@ -161,7 +161,7 @@ func (l *httpLease) Fail(ctx context.Context, reason string, retryAfter time.Dur
 	return l.call(ctx, post(l.route("fail"), members{"reason": reason, "retry_after_ms": retryAfter.Milliseconds()}))
 }
 
-func (l *httpLease) Release(ctx context.Context) (*boardpb.Result, error) {
+func (l *httpLease) release(ctx context.Context) (*boardpb.Result, error) {
 	return l.call(ctx, post(l.route("release"), nil))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -146,7 +147,8 @@ func (w *locker) take(t turn) bool {
 		return false
 	}
 	w.dawdle()
-	if t.more != nil && w.lock(work, t.more) {
+	// The client itself refuses what overlaps a lock of its loop, so the board would have no record of that answer.
+	if t.more != nil && !overlap(t.paths, t.more) && w.lock(work, t.more) {
 		w.dawdle()
 	}
 	return w.finish(t.end, t.paths)
@@ -201,6 +203,7 @@ func (w *locker) lock(work context.Context, paths []string) bool {
 		return res, err
 	})
 	if !timer.Stop() || lock == nil {
+		giveUp() // the timer may not have done so yet, and the next request would wait for this lock
 		return false
 	}
 	w.locks = append(w.locks, lock)
@@ -320,4 +323,17 @@ func (w *locker) pause() {
 	for _, b := range w.beliefs {
 		b.thaw()
 	}
+}
+
+// overlap tells whether a path of one list is, or lies below, a path of the other.
+func overlap(some, others []string) bool {
+	for _, a := range some {
+		for _, b := range others {
+			a, b := path.Clean(a)+"/", path.Clean(b)+"/"
+			if a == "./" || b == "./" || strings.HasPrefix(a, b) || strings.HasPrefix(b, a) {
+				return true
+			}
+		}
+	}
+	return false
 }

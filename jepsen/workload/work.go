@@ -21,7 +21,7 @@ import (
 // that all of them change. The first worker crashes while it holds an item, and another
 // process takes its place; the second is paused past its lease and then hands in late; the
 // third fails at least once. In longer runs this happens again and again. An item that was
-// given back twice is parked, and the poster unparks it. Every third item has a priority, and may
+// given back twice is parked, and the poster retries it. Every third item has a priority, and may
 // have prerequisites and a delay.
 //
 // The zero value makes as many workers and steps as keep up with the rate.
@@ -124,11 +124,11 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 	watching, unwatch := context.WithCancel(ctx)
 	defer unwatch() // before the wait
 	posting, err := e.dialHTTP("poster", 0)
-	unparking, err2 := e.dialHTTP("poster", 1)
+	retrying, err2 := e.dialHTTP("poster", 1)
 	if err := cmp.Or(err, err2); err != nil {
 		return err
 	}
-	group.Go(func() { s.unpark(watching, unparking) })
+	group.Go(func() { s.retryParked(watching, retrying) })
 	var steerer sync.WaitGroup
 	if w.Steered {
 		steerer.Go(func() { s.steer(working, &group) })
@@ -217,8 +217,8 @@ func (s *staff) awaitAll() {
 	}
 }
 
-// unpark gives items back that were tried out or cancelled, until ctx ends.
-func (s *staff) unpark(ctx context.Context, web *httpCaller) {
+// retryParked gives items back that were tried out or cancelled, until ctx ends.
+func (s *staff) retryParked(ctx context.Context, web *httpCaller) {
 	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-2)
 	parked := &wirepb.LeasesQuery{Pattern: "claims/**", States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}
@@ -232,13 +232,13 @@ func (s *staff) unpark(ctx context.Context, web *httpCaller) {
 				s.retry(ctx, row.Lease, dice)
 				continue
 			}
-			op := history.Op{Client: "unparker", Kind: history.Unpark, Key: row.Lease.Key}
+			op := history.Op{Client: "unparker", Kind: history.Retry, Key: row.Lease.Key}
 			callCtx, cancel := context.WithTimeout(ctx, shortly(dice))
 			_, _ = s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) {
 				if web != nil {
-					return web.call(ctx, post("/items/unpark", members{"key": op.Key})).result()
+					return web.call(ctx, post("/items/retry", members{"key": op.Key, "status": "parked"})).result()
 				}
-				return b.Unpark(ctx, op.Key)
+				return b.Do(ctx, retryOf(op.Key, boardpb.ItemStatus_ITEM_STATUS_PARKED))
 			})
 			cancel()
 		}

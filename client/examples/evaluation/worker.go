@@ -47,10 +47,10 @@ func worker(ctx context.Context, board *client.Board, args []string) error {
 	url, web := args[0], &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: slots}}
 	reported := make(chan error, 1)
 	go func() {
-		reported <- board.Work(ctx, client.WorkOptions{Pattern: reportKey, MaxAttempts: maxAttempts, UntilEmpty: true, Strict: true},
+		reported <- board.Work(ctx, client.WorkOptions{Pattern: reportKey, MaxAttempts: maxAttempts, UntilEmpty: true},
 			func(ctx context.Context, _ *client.Lease) (client.Done, error) { return report(ctx, board) })
 	}()
-	opts := client.WorkOptions{Pattern: allPrompts, Concurrency: slots, MaxAttempts: maxAttempts, TimeLimit: timeLimit, UntilEmpty: true, Strict: true}
+	opts := client.WorkOptions{Pattern: allPrompts, Concurrency: slots, MaxAttempts: maxAttempts, TimeLimit: timeLimit, UntilEmpty: true}
 	err := board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) { return ask(ctx, web, url, lease) })
 	if err != nil {
 		stop()

@@ -83,7 +83,7 @@ func (e Example) member(ctx context.Context, args []string) error {
 
 // dial makes a client whose calls sit out an election, also on a busy machine.
 func dial(endpoints []string, as string) (*client.Client, error) {
-	return client.Dial(client.Config{Endpoints: endpoints, As: as, Strict: true, Timeout: time.Minute, NoLeader: 30 * time.Second})
+	return client.Dial(client.Config{Endpoints: endpoints, As: as, Timeout: time.Minute, NoLeader: 30 * time.Second})
 }
 
 // host runs the example from beginning to end. Whatever it started has ended when it returns.

@@ -33,12 +33,12 @@ func member(ctx context.Context, board *client.Board, args []string) error {
 	case "gossip":
 		return report(ctx, board, passage{quote: args[1], source: args[2]})
 	case "verify":
-		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Concurrency: 8, MaxAttempts: maxAttempts, UntilEmpty: true, Strict: true},
+		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Concurrency: 8, MaxAttempts: maxAttempts, UntilEmpty: true},
 			func(ctx context.Context, lease *client.Lease) (client.Done, error) {
 				return verify(ctx, os.DirFS(args[1]), lease)
 			})
 	case "hang": // a verifier that is sure to hold an item when it is killed
-		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Duration: 4 * time.Second, Strict: true},
+		return board.Work(ctx, client.WorkOptions{Pattern: toVerify + "*", Duration: 4 * time.Second},
 			func(ctx context.Context, _ *client.Lease) (client.Done, error) {
 				<-ctx.Done()
 				return client.Done{}, ctx.Err()
@@ -46,7 +46,7 @@ func member(ctx context.Context, board *client.Board, args []string) error {
 	case "write":
 		return write(ctx, board, args[1])
 	case "repair":
-		return board.Work(ctx, client.WorkOptions{Pattern: toRepair + "*", MaxAttempts: maxAttempts, UntilEmpty: true, Strict: true},
+		return board.Work(ctx, client.WorkOptions{Pattern: toRepair + "*", MaxAttempts: maxAttempts, UntilEmpty: true},
 			func(ctx context.Context, _ *client.Lease) (client.Done, error) {
 				return client.Done{}, write(ctx, board, args[1])
 			})

@@ -26,7 +26,6 @@ func run() error {
 	c, err := client.Dial(client.Config{
 		Endpoints: strings.Split(cmp.Or(os.Getenv("RAFTBOARD_ENDPOINTS"), "127.0.0.1:8970"), ","),
 		As:        "worker-1",
-		Strict:    true, // a write that was not stored is an error
 		OnState:   func(s client.State) { report(s.Endpoint, s.Kind, s.Err) },
 	})
 	if err != nil {
@@ -41,7 +40,6 @@ func run() error {
 		Pattern:     "claims/*",
 		Duration:    30 * time.Second,
 		MaxAttempts: 3,
-		Strict:      true,
 		OnError:     func(err error) { log.Print(err) },
 		OnItem:      func(a client.Attempt) { report(a.Key, a.Outcome, a.Err) },
 	}, measure)

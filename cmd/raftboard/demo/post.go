@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	boardpb "raftboard/fsm/pb"
 )
 
 // postsAtOnce bounds how many posts are under way: enough to fill the batches of the log.
@@ -88,12 +87,9 @@ func (p *poster) post(ctx context.Context, n int) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, postWithin)
 	defer cancel()
-	r, err := p.loop.Post(ctx, itemKey(n), value)
+	r, err := p.loop.Set(ctx, itemKey(n), value, client.SetOptions{})
 	if err != nil {
 		return fmt.Errorf("posting %s: %w", itemKey(n), err)
-	}
-	if r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-		return fmt.Errorf("posting %s: %v", itemKey(n), r)
 	}
 	return p.d.acks.append(Ack{Kind: Posted, Key: itemKey(n), Rev: r.GetRev()})
 }

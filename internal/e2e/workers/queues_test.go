@@ -166,7 +166,7 @@ func newQueueStage(t *testing.T, c queueScenario) *queueStage {
 		w := &worker{name: name}
 		w.first = q.keysOf(w)[0]
 		for _, key := range q.keysOf(w) {
-			_, err := q.board.Post(t.Context(), key, fmt.Appendf(nil, "%q", c.style+" "+provider.URL+"/"+key))
+			_, err := q.board.Set(t.Context(), key, fmt.Appendf(nil, "%q", c.style+" "+provider.URL+"/"+key), client.SetOptions{})
 			q.check(err)
 		}
 		if c.fair {

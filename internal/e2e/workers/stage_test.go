@@ -47,7 +47,7 @@ func newStage(t *testing.T, c scenario) *stage {
 	env, provider := s.startCluster(), httptest.NewServer(s)
 	t.Cleanup(func() { s.release(); provider.Close() })
 	post := func(key, style string) {
-		_, err := s.board.Post(t.Context(), key, fmt.Appendf(nil, "%q", style+" "+provider.URL+"/"+key))
+		_, err := s.board.Set(t.Context(), key, fmt.Appendf(nil, "%q", style+" "+provider.URL+"/"+key), client.SetOptions{})
 		s.check(err)
 	}
 	for name := range workersSystem().commands() {

@@ -84,7 +84,7 @@ func TestWhatOnlyANewerNodeKnowsIsStillAFailure(t *testing.T) {
 func TestTheGoClientHasTheSentinelOfEachRow(t *testing.T) {
 	declared := map[string]string{}
 	declaration := regexp.MustCompile(`(Err\w+) +error = \w+\(boardpb\.(?:Code_CODE|Outcome_OUTCOME)_(\w+)\)`)
-	for _, m := range declaration.FindAllStringSubmatch(read(t, "client/errors.go")+read(t, "client/errors_strict.go"), -1) {
+	for _, m := range declaration.FindAllStringSubmatch(read(t, "client/errors.go")+read(t, "client/errors_outcome.go"), -1) {
 		declared[strings.ToLower(m[2])] = m[1]
 	}
 	for name, row := range byWord(codeRows) {
@@ -94,7 +94,7 @@ func TestTheGoClientHasTheSentinelOfEachRow(t *testing.T) {
 	}
 	for name, row := range byWord(outcomeRows) {
 		if declared[name] != row.Go {
-			t.Errorf("%s: the table names %q, and client/errors_strict.go declares %q", name, row.Go, declared[name])
+			t.Errorf("%s: the table names %q, and client/errors_outcome.go declares %q", name, row.Go, declared[name])
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (q *request) readersLoop(in inLoop) (id string, err error) {
 // do sends one command, within the request's loop if it names one.
 func (q *request) do(in inLoop, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if !q.hasLoop(in) {
-		return q.board.Do(q.ctx, cmd)
+		return client.SplitOutcome(q.board.Do(q.ctx, cmd))
 	}
 	return q.doInLoop(in, cmd)
 }
@@ -108,7 +108,7 @@ func (q *request) do(in inLoop, cmd *boardpb.Command) (*boardpb.Result, error) {
 // doInLoop sends one command that needs a loop.
 func (q *request) doInLoop(in inLoop, cmd *boardpb.Command) (res *boardpb.Result, err error) {
 	err = q.withLoop(in, func(l *client.Loop) (err error) {
-		res, err = l.Do(q.ctx, cmd)
+		res, err = client.SplitOutcome(l.Do(q.ctx, cmd))
 		return err
 	})
 	return res, err

@@ -28,7 +28,7 @@ func TestAMessageToAnItemReachesItsAttemptsAndNoOtherAgentOfTheName(t *testing.T
 		send(client.Letter{To: []string{"claims/A"}, Text: "use the mirror"})
 		waits.Wait()
 		a.call("bb_send", args{"to": "human", "text": "May I?"}, "sent message 2")
-		must(held.Release(t.Context()))
+		must(held.GiveBack(t.Context()))
 		send(client.Letter{ReplyTo: 2, Person: true, Text: "Yes."})
 		b.call("bb_inbox", nil, `You have no new[^\n]*$`)
 		b.call("bb_send", args{"to": "all", "text": "rebase"}, "sent message 4$")

@@ -119,7 +119,7 @@ func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Ob
 	// belong to the principal.
 	reader.Agent = cmp.Or(a.Agent, "transcript")
 	if err := reader.inLoop(ctx, func(loop *client.Loop) error {
-		_, err := loop.CommitDelta(ctx, in.Since) // a conflict is ignored, because it means that the token was sent before
+		_, err := client.SplitOutcome(loop.CommitDelta(ctx, in.Since)) // a conflict is ignored, because it means that the token was sent before
 		return err
 	}); err != nil {
 		return nil, err

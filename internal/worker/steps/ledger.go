@@ -11,10 +11,6 @@ import (
 // Grace is how long running steps may go on after their job has failed.
 const Grace = time.Minute
 
-// StrictVariable is set to 1 in the jobs of a strict command-line worker. A strict worker parks the item for a mistake with steps
-// that another worker only warns of.
-const StrictVariable = "RAFTBOARD_STRICT"
-
 // ErrJobFailed refuses a step that would begin after its job has failed.
 var ErrJobFailed = errors.New("its job has already failed")
 
@@ -38,7 +34,6 @@ type Call interface {
 // Attempt is what a step needs from its worker.
 type Attempt struct {
 	Ledger Ledger
-	Strict bool
 	Note   func(text string) // for the attempt's log
 	Warn   func(text string) // for that log and for the worker's user
 
@@ -60,8 +55,7 @@ func AttemptIn(ctx context.Context) (Attempt, bool) {
 	return a, found
 }
 
-// ValueError is how a step's function says that JSON cannot keep its value. A strict worker parks the item.
-// Another one warns and stores the encoding that comes with the error. If there is none, the step returns a permanent error.
+// ValueError is how a step's function says that JSON cannot keep its value. The step then parks the item.
 type ValueError struct{ Cause error }
 
 func (e *ValueError) Error() string { return e.Cause.Error() }

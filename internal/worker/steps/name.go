@@ -12,16 +12,13 @@ const (
 	Overlap
 	// Shared is any call after an Overlap.
 	Shared
-	// Repeat is the first call after one that has returned a value.
+	// Repeat is any call after one that has returned a value.
 	Repeat
-	// FurtherRepeat is any call after a Repeat.
-	FurtherRepeat
 )
 
 // Name is what an attempt has done so far with one step name.
 type Name struct {
-	running, failed, returned bool
-	shared, repeated          bool
+	running, failed, returned, shared bool
 }
 
 // Begin notes a call.
@@ -29,10 +26,7 @@ func (n *Name) Begin() Use {
 	switch {
 	case n.shared:
 		return Shared
-	case n.repeated:
-		return FurtherRepeat
 	case n.returned:
-		n.repeated = true
 		return Repeat
 	case n.running:
 		n.shared = true

@@ -13,12 +13,7 @@ func Skipped(name string) string {
 	return "the step " + name + " has run before, so its stored result is used"
 }
 
-// Repeated is the warning about a Repeat.
-func Repeated(name string) string {
-	return fmt.Sprintf("the step %s has already run in this attempt, and gives that result; %v", name, ErrRepeated)
-}
-
-// RefuseRepeat is the error for a Repeat under a strict worker, which parks the item and does not just warn.
+// RefuseRepeat is the error for a Repeat, which parks the item.
 func RefuseRepeat(name string) error {
 	return fmt.Errorf("the step %s has already run in this attempt; %w, for example with the index of the loop, and then retry the item", name, ErrRepeated)
 }

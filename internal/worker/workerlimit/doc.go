@@ -2,5 +2,5 @@
 //
 // A worker gives its limit to the board with each claim, so that an item which kills the worker is parked. The board
 // applies a claim's limit to a release too, but a worker's limit is for failures only. So the release says
-// ignore_claim_limit. Below feature level 5, the Go client lifts the limit with a second claim instead.
+// ignore_claim_limit.
 package workerlimit

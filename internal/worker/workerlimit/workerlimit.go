@@ -1,7 +1,6 @@
 package workerlimit
 
 import (
-	"math"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -31,14 +30,4 @@ func Releases(cmd *boardpb.Command) (releases []*boardpb.Release) {
 		add(step.GetRelease())
 	}
 	return releases
-}
-
-// Lift returns a command that removes the attempt limit from a lease. It claims the item again with a limit that no item reaches,
-// because a limit of 0 would keep the old one. The guard keeps the claim from taking the item anew if the lease has ended.
-func Lift(lease *boardpb.LeaseRef, durationMs int64) *boardpb.Command {
-	claim := &boardpb.Claim{Key: lease.Key, DurationMs: &durationMs, MaxAttempts: math.MaxUint32}
-	return &boardpb.Command{Op: &boardpb.Command_Txn{Txn: &boardpb.Txn{
-		Guards: []*boardpb.Guard{{Test: &boardpb.Guard_Lease{Lease: lease}}},
-		Ops:    []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Claim{Claim: claim}}},
-	}}}
 }

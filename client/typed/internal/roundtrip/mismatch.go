@@ -14,6 +14,7 @@ import (
 
 // Mismatch describes a JSON object with a field that the Go struct lacks, while a field of that struct stays unset.
 // Either alone is usual. Both together suggest that the struct has a wrong name for the field.
+// A field whose tag has omitempty or omitzero is optional, and counts only if the mismatch is certain.
 type Mismatch struct {
 	Dropped string // the name in the JSON
 	Unset   string // the path of the Go field, such as .Messages.UserPrompt
@@ -21,8 +22,12 @@ type Mismatch struct {
 }
 
 func (m *Mismatch) Error() string {
-	return fmt.Sprintf("the JSON field %.80q is dropped, and value%s stays unset; if they are the same, use an exported field with the tag json:%.80q",
+	text := fmt.Sprintf("the JSON field %.80q is dropped, and value%s stays unset; if they are the same, use an exported field with the tag json:%.80q",
 		m.Dropped, m.Unset, m.Dropped)
+	if !m.Certain {
+		text += `; if the Go field is optional, add omitzero to its tag, as in json:",omitzero"`
+	}
+	return text
 }
 
 // Mismatched checks JSON that was decoded into a T. It prefers a certain mismatch, and returns nil if there is none.
@@ -82,7 +87,7 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 			if strings.EqualFold(separators.Replace(name), separators.Replace(jsonName(field))) {
 				return &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: true}
 			}
-			if isDecoded(field) {
+			if isDecoded(field) && (nothingFilled || !isOptional(field)) {
 				found = graver(found, &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: nothingFilled})
 			}
 		}
@@ -120,6 +125,11 @@ func fieldsOf(t reflect.Type, outer []reflect.Type) (fields []reflect.StructFiel
 }
 
 func isDecoded(field reflect.StructField) bool { return field.IsExported() || isEmbeddedStruct(field) }
+
+func isOptional(field reflect.StructField) bool {
+	options := strings.Split(field.Tag.Get("json"), ",")[1:]
+	return slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
+}
 
 func jsonName(field reflect.StructField) string { return cmp.Or(tagName(field), field.Name) }
 

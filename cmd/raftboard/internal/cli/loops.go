@@ -71,7 +71,7 @@ const LastWords = 5 * time.Second
 func (rem *Remote) WaitNoMore(ctx context.Context, l *client.Loop, key string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
 	defer cancel()
-	_, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
+	_, err := client.SplitOutcome(l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}}))
 	if err != nil {
 		rem.console.Warn("warning: the loop may still be waiting: %v", err)
 	}

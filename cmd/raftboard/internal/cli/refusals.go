@@ -26,7 +26,7 @@ func RefusedByNode(r *boardpb.Result) error {
 
 // Settled turns a call's error, and any outcome but ok, into an error with an exit status.
 func Settled(r *boardpb.Result, err error) (*boardpb.Result, error) {
-	if err != nil {
+	if r, err = client.SplitOutcome(r, err); err != nil {
 		return nil, Refused(err)
 	}
 	if exitcode.OfResult(r) != exitcode.OK {

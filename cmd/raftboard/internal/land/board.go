@@ -100,15 +100,12 @@ func (b *Branch) apply(ctx context.Context, ops ...*boardpb.TxnOp) error {
 
 var errTipMoved = errors.New("the tip has moved meanwhile")
 
-// accepted turns a refusal by the board into an error. A failed compare-and-swap becomes errTipMoved.
-func accepted(res *boardpb.Result, err error) error {
-	switch {
-	case err != nil || res.Outcome == boardpb.Outcome_OUTCOME_OK:
-		return err
-	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
+// accepted turns a failed compare-and-swap into errTipMoved.
+func accepted(_ *boardpb.Result, err error) error {
+	if errors.Is(err, client.ErrConflict) {
 		return errTipMoved
 	}
-	return &client.Error{Result: res}
+	return err
 }
 
 // isFinal tells that the board has refused something, and that waiting will not help.

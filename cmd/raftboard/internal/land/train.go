@@ -51,7 +51,7 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
 	opts.Literal = true
 	lock, res, err := a.Lease.Loop().Lock(ctx, paths, opts)
-	if lock != nil || err != nil {
+	if res, err = client.SplitOutcome(res, err); lock != nil || err != nil {
 		return lock, false, err
 	}
 	heldByAttempt := len(res.Locks) == 0 || isWithin(res.Locks[0].Path, dir)

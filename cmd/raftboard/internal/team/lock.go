@@ -169,7 +169,7 @@ func (a *app) take(ctx context.Context, taker *cli.Taker, paths []string, opts c
 		opts.Wait = 0
 		opts.Literal = true // boardPaths has already followed the symbolic links
 		_, r, err := loop.Lock(asking, paths, opts)
-		if wait > 0 && err == nil && r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD {
+		if wait > 0 && r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD {
 			notice.Do(func() { a.console.Warn("%s; %s", inTheWay(r.GetLocks()), waiting) })
 			opts.Wait = wait
 			_, r, err = loop.Lock(asking, paths, opts)

@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The sentinels for errors.Is under Config.Strict, one for each outcome that ends a call.
+// The sentinels for errors.Is, one for each outcome that ends a call.
 var (
 	ErrConflict  error = outcomeError(boardpb.Outcome_OUTCOME_CONFLICT)  // the version differs, or a guard failed
 	ErrHeld      error = outcomeError(boardpb.Outcome_OUTCOME_HELD)      // another loop has the lease or the lock
@@ -30,17 +30,18 @@ func (e *Error) isOutcome() bool {
 	return e.Result.Code == boardpb.Code_CODE_UNSPECIFIED && e.Result.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED
 }
 
-// strict applies Config.Strict to an answer on its way to the caller.
-func (c *Client) strict(res *boardpb.Result, err error) (*boardpb.Result, error) {
-	if c.cfg.Strict {
-		_, err = requireOK(res, err)
-		adviseOnRefusal(err)
+// settled is what a caller gets of an answer. Every outcome but ok is an error, so that a caller who checks only the error cannot
+// lose a write. The Result of an outcome is returned beside its error.
+func settled(res *boardpb.Result, err error) (*boardpb.Result, error) {
+	if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+		return res, &Error{Result: res}
 	}
 	return res, err
 }
 
-// lenient undoes strict, for code of this package that acts on outcomes itself.
-func lenient(res *boardpb.Result, err error) (*boardpb.Result, error) {
+// SplitOutcome is for a caller that passes outcomes on, as a proxy does, and so must tell them from refusals and outages. It takes
+// what a call has returned. If the error is an outcome, such as ErrConflict, it returns that outcome's Result and no error.
+func SplitOutcome(res *boardpb.Result, err error) (*boardpb.Result, error) {
 	if e, ok := errors.AsType[*Error](err); ok && e.isOutcome() {
 		return e.Result, nil
 	}
