@@ -198,7 +198,7 @@ func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key 
 		}
 	}
 	lease, res, err := loop.Claim(ctx, key, client.ClaimOptions{Wait: 2*longestPause + time.Second}) // a stopped worker holds an item for a while
-	if lease == nil {
+	if res, err = client.SplitOutcome(res, err); lease == nil {
 		return cmp.Or[error](err, &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("cannot claim %s to mark it as done: %s", key, res.GetMessage()),
 			Hint: b.WhyHint(key) + " says what it waits for; end that or cancel the item, and run this again"})
 	}
