@@ -155,7 +155,7 @@ func TestAUserFindsWhatCannotLand(t *testing.T) {
 		held := j.claim("claims/a")
 		gatewaytest.Review(j.T, held, boardpb.ReviewStep_REVIEW_STEP_BEGIN, `{"branch":"main","stage":"held_up","problem":"the remote is down"}`)
 		j.run(0, "claims", "held .*cannot land on main yet: the remote is down$")
-		j.ok(held.Release(j.Context()))
+		j.ok(held.GiveBack(j.Context()))
 		j.run(0, "claims", "items that cannot land now: 1; raftboard why .*claims/a")
 		j.run(0, "why claims/a", "generation 1 cannot land on main yet: the remote is down")
 	})
