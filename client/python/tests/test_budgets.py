@@ -37,8 +37,8 @@ def test_an_estimate_is_reserved_for_a_running_job(board):
     assert board.limit_queue("claims/*", per_job="usd=none")[0].budgets[0].per_job == 0
 
 
-@pytest.mark.parametrize(("cost", "spent", "estimated"), [(None, 3, 3), (0.5, 0.5, 0)])
-def test_a_batch_at_its_time_limit_is_charged_the_estimate_unless_it_has_reported(board, cost, spent, estimated):
+@pytest.mark.parametrize(("cost", "spent", "estimated"), [(None, 3, 3), (0.5, 3, 2.5), (4, 4, 0)])
+def test_a_batch_at_its_time_limit_is_charged_at_least_the_estimate(board, cost, spent, estimated):
     def job(leases):
         leases[0].add(usd=cost)
         leases[0].wait_lost(60)
@@ -49,3 +49,31 @@ def test_a_batch_at_its_time_limit_is_charged_the_estimate_unless_it_has_reporte
         board.work_batch("claims/*", job, size=3, time_limit=0.5, max_attempts=1, until_empty=True)
     [budget] = board.rules()[0].budgets
     assert (budget.spent, budget.estimated) == (spent, estimated)
+
+
+def test_a_budgeted_total_inside_a_step_is_charged_and_fails_its_call(board):
+    def pay(lease):
+        lease.progress(pages=1)
+        with pytest.raises(ValueError, match=r"1 was added to it instead: write lease.add\(usd="):
+            lease.progress(usd=1)
+
+    board.limit_queue("claims/*", budget="usd=50")
+    board.post("claims/a", 1)
+    board.work("claims/*", lambda lease: [lease.step(name, pay, lease) for name in "abc"], until_empty=True)
+    assert board.rules()[0].budgets[0].spent == 3
+
+
+@pytest.mark.parametrize("awaited", ["one", "many"])
+def test_a_job_that_waits_for_another_under_its_budget_lets_it_start(board, awaited):
+    def job(lease):
+        if lease.input == "leaf":
+            return 1
+        board.post("claims/sub/leaf", "leaf")
+        if awaited == "one":
+            return board.result("claims/sub/leaf", timeout=30)
+        return sum(item.result for item in board.results("claims/sub/*", wait=30))
+
+    board.limit_queue("claims/**", budget="usd=50")
+    board.post("claims/root", "root")
+    board.work("claims/**", job, concurrency=2, max_attempts=1, until_empty=True)
+    assert board.result("claims/root") == 1

@@ -173,6 +173,9 @@ func getQueue(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
+	if isWait := in.Feeders != nil; isWait {
+		_ = q.board.LendBudget(q.ctx, got) // the next poll tries again
+	}
 	o := jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs))
 	if in.Sums {
 		o.Add("sums", jsonform.Sums(got.Sums))

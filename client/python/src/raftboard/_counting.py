@@ -1,14 +1,19 @@
-"""Implements `lease.add` and `lease.progress`, and warns if a job sets a total where it should add to it."""
+"""Implements `lease.add` and `lease.progress`, and notices if a job sets a total where it should add to it."""
 
+import asyncio
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
 
+from ._engine import BlockingRunner, drive
+from ._errors import RateLimited, Unavailable
 from ._holding import Hold
+from ._request import get
 from ._step_ledger import enclosing_calls
 from ._totals import Totals, checked_counts
 
 ADD_EXAMPLE = "lease.add(usd=0.02)"
+BUDGET_PATIENCE = 2.0  # How long a job waits to hear which of its counts have a budget.
 
 
 def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
@@ -35,6 +40,7 @@ def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
 def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
     with hold.attempt_log.noting_refusal():
         numbers = checked_counts(counts, "lease.progress(pages=3)")
+        _refuse_budgeted_totals(hold, numbers)
         before = hold.attempt_log.totals()
         hold.attempt_log.progress(text, numbers)
     for name, total in numbers.items():
@@ -44,13 +50,41 @@ def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None])
             hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
 
 
+def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
+    """Among steps, each total would replace the cost of the step before it. The money is spent, so it is added."""
+    if not totals or not (_is_in_step(hold) or hold.steps.resumed):
+        return
+    names = _budgeted_names(hold)
+    if budgeted := {name: total for name, total in totals.items() if name in names}:
+        add_amounts(hold, budgeted)
+        name, total = next(iter(budgeted.items()))
+        rule = f"{name} has a budget, so a job cannot set its total inside a step or after a skipped one"
+        raise ValueError(f"{rule}; {total:.15g} was added to it instead: write lease.add({name}=AMOUNT)")
+
+
+def _budgeted_names(hold: Hold) -> frozenset[str]:
+    async def ask() -> frozenset[str]:
+        async with asyncio.timeout(BUDGET_PATIENCE):
+            rules = (await hold.session.send(get("queues", pattern=hold.grant["key"])))["rules"]
+        return frozenset(budget["name"] for rule in rules for budget in rule.get("budgets", ()))
+
+    if hold.budgeted_names is None:
+        with suppress(TimeoutError, Unavailable, RateLimited):  # In an outage the total stays one, and gets a warning.
+            hold.budgeted_names = drive(BlockingRunner()(ask()))
+    return hold.budgeted_names or frozenset()
+
+
+def _is_in_step(hold: Hold) -> bool:
+    return bool(enclosing_calls.get()) or (hold.steps.has_checkpoints and _is_in_graph())
+
+
 def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:
     """Say why setting this total is probably a mistake, or return ""."""
     if name in before.rising:
         return "was added to and is now set, but a count is the attempt's total"
     if total < before.values.get(name, 0):
         return f"fell from {before.values[name]:.15g} to {total:.15g}, but a count is the attempt's total"
-    if enclosing_calls.get() or (hold.steps.has_checkpoints and _is_in_graph()):
+    if _is_in_step(hold):
         return "was set inside a step, but a count is the total of the whole attempt, and a later one skips the step"
     if hold.steps.resumed:
         return "was set after a step was skipped, so it may include what an earlier attempt has reported"

@@ -123,6 +123,7 @@ class Hold:
         self.pause: float | None = None  # The seconds for which its ending has delayed the item.
         self.asked_to_park = False
         self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
+        self.budgeted_names: frozenset[str] | None = None  # The counts that have a budget, once the board was asked.
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False

@@ -177,11 +177,14 @@ class ItemGrant(Grant):
         return self._held.attempt_log.logger
 
     def progress(self, text: str | float | Mapping[str, object] | None = None, /, **counts: float | None) -> None:
-        """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
+        """Say how far the job is, as in `progress("page 3", pages=3)`. It needs no `await`.
 
         Counts are totals of this attempt, so repeating a call adds nothing. An item has at most 16 names of counts.
         A count of None is left out. To report what a call has cost, use `add` instead. A number or a dict in place of
         the text is shown as text.
+
+        Inside a step or after a skipped one, a count that has a budget is added, and raises ValueError. To know
+        that, the first such call waits for the board, for two seconds at most.
         """
         # A dict may hold costs that the caller means to count against a budget.
         if isinstance(text, Mapping) and self._held.steps.is_first_time((set_totals, "")):

@@ -113,6 +113,9 @@ func TestTheOtherPagesCommandsExist(t *testing.T) {
 			continue
 		}
 		for _, m := range commands.FindAllStringSubmatch(p.code("sh"), -1) {
+			if strings.HasPrefix(m[1], " deploy") { // raftboard is the name of a Helm release here, and deploy/ the chart's path
+				continue
+			}
 			own, _, _ := strings.Cut(m[2], " -- ")
 			calls[m[1]] = true
 			for _, flag := range regexp.MustCompile(` --[a-z-]+`).FindAllString(own, -1) {

@@ -51,9 +51,6 @@ func setting(t *testing.T, name string) string {
 func run(t *testing.T, script string, files map[string]string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
-	for name, text := range files {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
 	for _, name := range []string{"node_modules", "package.json"} {
 		must(t, os.Symlink(filepath.Join(setting(t, "COMPAT_PROJECT"), name), filepath.Join(dir, name)))
 	}
@@ -63,6 +60,13 @@ func run(t *testing.T, script string, files map[string]string) (string, error) {
 	grpc, web := fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
 	env := []string{"RAFTBOARD_GRPC_ADDR=" + grpc, "RAFTBOARD_ENDPOINTS=" + grpc, "RAFTBOARD_HTTP_ADDR=" + web, "RAFTBOARD_URL=http://" + web,
 		fmt.Sprint("PORT=", ports[2])}
+	ownPort := strings.NewReplacer("localhost:8972", web)
+	for name, text := range files {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(ownPort.Replace(text)), 0o600))
+	}
+	// curl prints as on a terminal, and ends each answer's line.
+	must(t, os.WriteFile(filepath.Join(dir, ".curlrc"), []byte("silent\nshow-error\nwrite-out = \"\\n\"\n"), 0o600))
+	env, script = append(env, "CURL_HOME="+dir), ownPort.Replace(script)
 	if !strings.Contains(script, "raftboard dev") {
 		script = startNode + script
 	}
