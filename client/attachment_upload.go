@@ -82,11 +82,12 @@ func refuseName(why error) error {
 
 // upload is the state of one file's upload. It outlasts a change of the node, so the next node goes on where the last one stopped.
 type upload struct {
-	b      *Board
-	name   string
-	source io.ReaderAt
-	size   int64
-	opts   TransferOptions
+	b        *Board
+	name     string
+	source   io.ReaderAt
+	size     int64
+	opts     TransferOptions
+	restores string // the SHA-256 of a file that comes from a backup, or ""
 
 	// resume is a token that a node has issued. With it, any node continues after the bytes that are already stored.
 	resume   string
@@ -103,7 +104,7 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 	}
 	// If Send fails, Recv reports the failure.
 	_ = stream.Send(&wirepb.UploadRequest{Start: &wirepb.UploadStart{
-		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume}})
+		Board: u.b.name, Incarnation: u.b.Incarnation(), Name: u.name, Size: uint64(u.size), Resume: u.resume, RestoresSha256: u.restores}})
 	var flow *transfer.Flow                    // paces the sending; nil until the node accepts the upload
 	var received int64                         // the bytes that the node has confirmed
 	var movedAt time.Time                      // when the node accepted the upload, or last confirmed more bytes
@@ -116,7 +117,9 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		}
 		before := received
 		if m.Accepted {
-			u.resume = cmp.Or(m.Resume, u.resume)
+			if u.restores == "" { // the node discards a restored file whose stream breaks
+				u.resume = cmp.Or(m.Resume, u.resume)
+			}
 			received = max(received, int64(m.Received))
 			if flow == nil || received > before {
 				movedAt = time.Now()
@@ -139,7 +142,9 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		}
 		// Once all bytes have arrived, every message counts as progress. The node may then need a long time to read an earlier copy
 		// of the same content, to see whether that copy is sound.
-		return received > before || received == u.size, nil
+		// A restored file gets that check before it is accepted.
+		isBeingChecked := received == u.size || u.restores != "" && flow == nil
+		return received > before || isBeingChecked, nil
 	})
 	g.end(nil) // cancels the context of this try, which stops the sending goroutine
 	readFailure := awaitSender()

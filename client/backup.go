@@ -10,7 +10,8 @@ import (
 )
 
 // Snapshot copies a snapshot of the whole state to w, and returns the index and term of the last Raft entry that it covers. The
-// snapshot holds every write that was acknowledged before the call, so it needs a majority. If a node fails before the first byte is
+// snapshot holds every write that was acknowledged before the call, so it needs a majority. The attached files of the
+// node's own store follow it. If a node fails before the first byte is
 // written, other nodes are tried. A stream that breaks later is an error: begin anew with an empty w.
 func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint64, err error) {
 	return cl.snapshot(ctx, w, false)
@@ -27,8 +28,7 @@ func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index
 		defer cancel()
 		node := wirepb.NewClusterClient(ep.conn)
 		if !stale {
-			// A node of an older release does not catch up with the leader before it takes a snapshot. It does catch up before it
-			// reads the settings, so they are read first.
+			// A snapshot may take any time to begin. This read shows quickly that the node answers and has a majority.
 			if _, err := node.Settings(cl.c.outgoing(opening), &wirepb.SettingsRequest{}); err != nil {
 				refused := fromStatus(err)
 				if errors.Is(refused, ErrUnavailable) {
@@ -91,4 +91,11 @@ func (c *Client) backUp(ctx context.Context, try func(opening context.Context, e
 		}
 		c.routes.failed(ep, failedSoon, errors.New(refused.Result.Message), nil)
 	}
+}
+
+// RestoreAttachment stores the content of an attached file from a backup, so that restored boards find it. sum is its SHA-256 in
+// hex. If the store has a sound copy, r is not read. The caller must be an operator without a scope.
+func (cl *Cluster) RestoreAttachment(ctx context.Context, sum string, r io.ReaderAt, size int64) error {
+	u := &upload{b: &Board{c: cl.c}, name: sum, source: r, size: size, restores: sum}
+	return cl.c.runTransfer(ctx, u.try)
 }

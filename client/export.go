@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -55,17 +56,19 @@ type Exported struct {
 	SHA256      string `json:"-"` // of all lines but the last
 }
 
-// exportEnd is the last line.
+// exportEnd is the last line, but for attached files.
 type exportEnd struct {
-	Records uint64 `json:"records"`
-	SHA256  string `json:"sha256"`
+	Records     uint64 `json:"records"`
+	SHA256      string `json:"sha256"`
+	FilesFollow bool   `json:"files_follow,omitempty"`
 }
 
 // ErrExportDamaged is an export that is cut off or was changed.
 var ErrExportDamaged = errors.New("the export is cut off or was changed")
 
 // Export writes all that the board holds, as it was at one revision, to w: history, leases,
-// loops and events too. It takes the role operator or backup, and holds every write that was acknowledged
+// loops, events, and the attached files of the node's own store.
+// It takes the role operator or backup, and holds every write that was acknowledged
 // before the call. No more than a page is in memory. Until the first line is written other nodes
 // are tried; a stream that breaks later is an error: begin anew with an empty w.
 func (b *Board) Export(ctx context.Context, w io.Writer) (Exported, error) {
@@ -114,7 +117,10 @@ func (b *Board) export(ctx context.Context, ep *endpoint, x *exportWriter, stale
 				x.record(r)
 			}
 		case *wirepb.ExportResponse_End:
-			return x.end(m.End.Records)
+			if err := x.end(m.End); err != nil || !m.End.FilesFollow {
+				return err
+			}
+			return x.files(stream, m.End.Level)
 		}
 		if x.failed != nil {
 			return nil // the caller's writer, or a record that has no line
@@ -199,7 +205,8 @@ func intact(line []byte) bool {
 	return bytes.Equal(withSum(slices.Clip(open)), line)
 }
 
-func (x *exportWriter) end(sent uint64) error {
+func (x *exportWriter) end(end *wirepb.ExportEnd) error {
+	sent := end.Records
 	if x.failed != nil {
 		return nil
 	}
@@ -207,7 +214,7 @@ func (x *exportWriter) end(sent uint64) error {
 		return fmt.Errorf("%w: the node sent %d records, %d arrived", ErrExportDamaged, sent, x.head.Records)
 	}
 	x.head.SHA256 = hex.EncodeToString(x.sum.Sum(nil))
-	x.line(map[string]any{"end": exportEnd{Records: sent, SHA256: x.head.SHA256}})
+	x.line(map[string]any{"end": exportEnd{Records: sent, SHA256: x.head.SHA256, FilesFollow: end.FilesFollow}})
 	x.failed = cmp.Or(x.failed, x.w.Flush())
 	return nil
 }
@@ -215,9 +222,22 @@ func (x *exportWriter) end(sent uint64) error {
 // ReadExport reads an export to its end and calls each for every record, in order. What it
 // was told counts only if it returns no error: the count and the checksum come last.
 func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported, error) {
+	return ReadExportAndFiles(r, each, func(archive io.Reader) error {
+		if _, err := filearchive.Read(archive, nil); err != nil {
+			return fmt.Errorf("%w: %w", ErrExportDamaged, err)
+		}
+		return nil
+	})
+}
+
+// ReadExportAndFiles is ReadExport for a restore. It leaves the archive of attached files, which may be empty, to the function
+// files, and does not check it.
+func ReadExportAndFiles(r io.Reader, each func(*boardpb.SnapshotRecord) error, files func(archive io.Reader) error) (Exported, error) {
 	var head Exported
+	split := bufio.ScanLines
 	sum, lines := sha256.New(), bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 0, 64<<10), maxExportLine)
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) { return split(data, atEOF) })
 	for n := 1; lines.Scan() && lines.Err() == nil; n++ { // after a read error the scanner still yields the partial line
 		if n == 1 && bytes.HasPrefix(lines.Bytes(), []byte(zstdMagic)) {
 			return head, errors.New("the export is compressed with zstd; read it through a zstd decoder")
@@ -239,7 +259,8 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 			}
 		case line["end"] != nil:
 			head.SHA256 = hex.EncodeToString(sum.Sum(nil))
-			return head, checkEnd(head, line["end"], lines)
+			split = scanUnindented
+			return head, checkEnd(head, line["end"], lines, files)
 		default:
 			record, err := exportedRecord(line, value, head.Board)
 			if err != nil {
@@ -261,7 +282,7 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 	return head, fmt.Errorf("%w: it ends after %d records, without its last line", ErrExportDamaged, head.Records)
 }
 
-func checkEnd(head Exported, raw json.RawMessage, lines *bufio.Scanner) error {
+func checkEnd(head Exported, raw json.RawMessage, lines *bufio.Scanner, files func(io.Reader) error) error {
 	var end exportEnd
 	switch err := json.Unmarshal(raw, &end); {
 	case err != nil:
@@ -271,12 +292,7 @@ func checkEnd(head Exported, raw json.RawMessage, lines *bufio.Scanner) error {
 	case end.SHA256 != head.SHA256:
 		return fmt.Errorf("%w: the last line says %s, the lines add up to %s", ErrExportDamaged, end.SHA256, head.SHA256)
 	}
-	for lines.Scan() {
-		if len(bytes.TrimSpace(lines.Bytes())) > 0 { // editors add blank lines
-			return fmt.Errorf("%w: there is more behind its last line", ErrExportDamaged)
-		}
-	}
-	return nil
+	return readFiles(lines, end.FilesFollow, files)
 }
 
 // exportedRecord is the record a line tells of.

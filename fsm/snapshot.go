@@ -141,6 +141,10 @@ func ReadSnapshot(r io.Reader, each func(*boardpb.SnapshotRecord) error) (*board
 	})
 }
 
+// SnapshotReader buffers r so that ReadSnapshot needs no buffer of its own. What follows the snapshot can then be read from the
+// result.
+func SnapshotReader(r io.Reader) *bufio.Reader { return bufio.NewReaderSize(r, 256<<10) }
+
 // VerifySnapshot reads a whole snapshot and checks its checksum. It does not decode the records:
 // they are what was written, or the checksum is wrong.
 func VerifySnapshot(r io.Reader) (*boardpb.SnapshotHeader, error) {
@@ -153,7 +157,7 @@ func VerifySnapshot(r io.Reader) (*boardpb.SnapshotHeader, error) {
 
 // readFrames calls each for the bytes of every record, which are valid until it returns.
 func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHeader, error) {
-	in := &frameReader{r: bufio.NewReaderSize(r, 256<<10)}
+	in := &frameReader{r: SnapshotReader(r)}
 	if _, is := r.(selfChecking); !is {
 		in.sum = sha256.New()
 	}

@@ -15,8 +15,9 @@ func (s *Server) assembleAttachments() error {
 	if err != nil {
 		return err
 	}
-	s.monitor.Attachments = attachments.New(s.ctx, attachments.Config{Store: store, Configured: s.cfg.Attachments != "",
+	s.monitor.Attachments = attachments.New(s.ctx, attachments.Config{Store: store, Configured: s.cfg.Attachments != "", Fingerprint: s.fingerprint,
 		Member: s.member, Board: s.service, AskStates: s.monitor.AskStates, Logger: s.cfg.Logger.Named("attachments")})
+	s.service.Files = s.monitor.Attachments
 	return nil
 }
 

@@ -45,7 +45,7 @@ func (b Backups) validate() error {
 
 // prepareBackups creates the backup directory and returns the schedule, or nil if the node takes no backups. The data directory
 // must be open. member says that the node already belongs to a cluster; it then starts even if it cannot write backups.
-func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
+func (c *Config) prepareBackups(member bool, fingerprint string) (*backups.Schedule, error) {
 	if c.Backups.Every == 0 {
 		return nil, nil
 	}
@@ -62,8 +62,20 @@ func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
 		return nil, &ConfigError{Setting: "backup-dir", Problem: "backups cannot be written: " + err.Error(),
 			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
 	}
-	return &backups.Schedule{Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
+	if isInside(dir, c.DataDir) {
+		fingerprint = ""
+	}
+	return &backups.Schedule{Fingerprint: fingerprint, Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
 		Compress: c.Backups.Compress, BesideData: platform.SameVolume(dir, c.DataDir)}, nil
+}
+
+// isInside tells whether the files in dir go along when the directory parent is copied. Those behind a link do not.
+func isInside(dir, parent string) bool {
+	parent, absErr := filepath.Abs(parent)
+	realParent, parentErr := filepath.EvalSymlinks(parent)
+	realDir, dirErr := filepath.EvalSymlinks(dir)
+	relative, relErr := filepath.Rel(realParent, realDir)
+	return errors.Join(absErr, parentErr, dirErr, relErr) == nil && filepath.IsLocal(relative) && platform.SameVolume(dir, parent)
 }
 
 // takeBackups runs the schedule until the server stops.
@@ -75,7 +87,7 @@ func (s *Server) takeBackups(n *node.Node) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		s.monitor.Backups.Run(s.ctx, backupSource{n, s.service}, identity.NodeName, identity.ClusterID)
+		s.monitor.Backups.Run(s.ctx, backupSource{n, s.service.Files, s.service}, identity.NodeName, identity.ClusterID)
 	}()
 	<-s.ctx.Done()
 	select {
@@ -88,6 +100,7 @@ func (s *Server) takeBackups(n *node.Node) {
 // backupSource implements backups.Source for a node.
 type backupSource struct {
 	*node.Node
+	service.OwnFiles
 	service *service.Service
 }
 

@@ -38,6 +38,8 @@ type Server struct {
 	enlist  *peer.Enlistment
 	renewer *enroll.Renewer // nil unless this node issues its own certificate
 
+	fingerprint string // of dir
+
 	grpcListener, raftListener, adminListener net.Listener
 	grpcServer                                *grpc.Server
 	health                                    *health.Server
@@ -86,6 +88,9 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.fingerprint, err = s.dir.Fingerprint(); err != nil {
+		return nil, err
+	}
 	if cfg.ManagesCertificates() {
 		if err := s.enroll(ctx); err != nil {
 			return nil, err
@@ -100,7 +105,7 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := s.assembleAPI(); err != nil {
 		return nil, err
 	}
-	if s.monitor.Backups, err = s.cfg.prepareBackups(s.enlist.ClusterID() != ""); err != nil {
+	if s.monitor.Backups, err = s.cfg.prepareBackups(s.enlist.ClusterID() != "", s.fingerprint); err != nil {
 		return nil, err
 	}
 	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer

@@ -7,6 +7,7 @@
 //	CLUSTER/files/SHA256/UPLOAD             the manifest of a file: its parts, with a checksum for each block
 //	CLUSTER/nodes/NODE                      a random text, by which the other nodes see that they share the store
 //	CLUSTER/store                           a marker, which tells a lost file from a wrong or unmounted store
+//	CLUSTER/homes/NODE                      the fingerprint of the node's data directory, which reveals a copy of it
 //	CLUSTER/history                         the leader's term and board time, which reveal a second cluster with this id
 //
 // No part is ever written twice, so a node that wakes up late cannot change a file. The Raft log records an upload before its

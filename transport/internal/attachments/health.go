@@ -206,6 +206,9 @@ func (s *Service) prove(ctx context.Context) (*proof, error) {
 	if err := s.Store.Put(ctx, name, []byte(next.text)); err != nil {
 		return nil, err
 	}
+	if _, err := s.isAtHome(ctx); err != nil { // this records the home of a node that has never led
+		return nil, err
+	}
 	return next, nil
 }
 

@@ -26,8 +26,8 @@ const (
 	// for this long, in which the other cluster would object.
 	objectionWait = 3 * readMarkEvery
 
-	forkedWarning = "no attached file is deleted, because another cluster with the same id has used the store, probably from a copy of a data directory; " +
-		"stop the copy or give it its own id with `raftboard recover`, and then run `raftboard attachments check --accept-store` on the original"
+	forkedWarning = "no attached file is deleted, because a data directory was copied or moved, and another cluster with the same id may need the store; " +
+		"stop the copy or give it its own id with `raftboard recover`, and then run `raftboard attachments check --accept-store` on the cluster that you keep"
 )
 
 type leadership struct {
@@ -126,6 +126,13 @@ func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bo
 	case found.Lead != own.Lead && h.lead != own.Lead:
 		h.waitUntil = time.Now().Add(objectionWait)
 	}
+	if found.Lead != own.Lead { // this leadership has not claimed the store yet
+		if atHome, err := s.isAtHome(ctx); err != nil {
+			return false, err
+		} else if !atHome {
+			return true, s.raiseObjection(ctx, found)
+		}
+	}
 	h.forked.Store(false)
 	// Write the mark at once for a new leadership, and only now and then if just the board time has advanced.
 	if found.Lead != own.Lead || found != own && time.Since(h.writtenAt) >= rewriteEvery {
@@ -146,6 +153,10 @@ func (s *Service) object(ctx context.Context, found historyMark) error {
 	if err != nil || found.isPastOf(view) {
 		return err
 	}
+	return s.raiseObjection(ctx, found)
+}
+
+func (s *Service) raiseObjection(ctx context.Context, found historyMark) error {
 	if !s.history.forked.Swap(true) {
 		s.Logger.Error(forkedWarning, "store", s.Store.Location)
 	}
@@ -157,6 +168,9 @@ func (s *Service) object(ctx context.Context, found historyMark) error {
 
 // acceptHistory lets the deletions go on. If the other cluster still runs, it objects again before they do.
 func (s *Service) acceptHistory(ctx context.Context, view *state.View, by string) error {
+	if err := s.forgetHomes(ctx); err != nil {
+		return err
+	}
 	found, err := s.getMark(ctx)
 	if errors.Is(err, blob.ErrMissing) {
 		return nil

@@ -32,6 +32,7 @@ func TestACopyOfADataDirectoryDeletesNoFileOfTheOriginal(t *testing.T) {
 	for name, afterTheCopy := range map[string]func(*fixture){
 		"the original is idle":  func(*fixture) {},
 		"the original restarts": func(f *fixture) { f.restart(0) },
+		"the original is down":  func(f *fixture) { noError(f.Stop(0)) },
 		"the original goes on, and is then down": func(f *fixture) {
 			f.put("facts/b", []byte("a"))
 			time.Sleep(6 * time.Minute)

@@ -34,12 +34,13 @@ type boardService interface {
 
 // Config is what a Service works with.
 type Config struct {
-	Store      *blob.Store
-	Configured bool // false: the store is the default one, in the data directory
-	Member     *member.Local
-	Board      boardService
-	AskStates  func(ctx context.Context, ids []string) []*wirepb.NodeState
-	Logger     hclog.Logger
+	Store       *blob.Store
+	Configured  bool   // false: the store is the default one, in the data directory
+	Fingerprint string // of the data directory
+	Member      *member.Local
+	Board       boardService
+	AskStates   func(ctx context.Context, ids []string) []*wirepb.NodeState
+	Logger      hclog.Logger
 }
 
 // Service is one node's part in attachments.

@@ -33,14 +33,15 @@ const (
 // An upload is the state of one stream that stores a file, or a piece of it. A later stream, on any node, can continue from its
 // checkpoint.
 type upload struct {
-	s      *Service
-	record *boardpb.UploadBegin
-	at     place
-	hash   *transfer.Hasher
-	sum    string // once all bytes are there
-	parts  []part
-	paused bool         // the caller paused for long, so a failure may not be the store's fault
-	report func() error // tells the caller how far it is
+	s        *Service
+	record   *boardpb.UploadBegin
+	at       place
+	hash     *transfer.Hasher
+	sum      string // once all bytes are there
+	expected string // the sum that the caller has stated, or ""
+	parts    []part
+	paused   bool         // the caller paused for long, so a failure may not be the store's fault
+	report   func() error // tells the caller how far it is
 
 	mu         sync.Mutex
 	accepted   bool
@@ -87,6 +88,9 @@ func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirep
 		view, err := s.freshView(ctx)
 		if err != nil {
 			return err
+		}
+		if start.RestoresSha256 != "" {
+			return u.restore(ctx, view, actor, start, body)
 		}
 		if refused := board.MayUpload(view, actor, start.Board, start.Incarnation); refused != nil {
 			return refuse(refused)
@@ -260,6 +264,9 @@ func (u *upload) store(ctx context.Context, name string, body io.Reader, length 
 		return err
 	}
 	u.sum = u.hash.Sum()
+	if u.expected != "" && u.sum != u.expected {
+		return refuse(refusal.BadField("restores_sha256", "the bytes have another SHA-256 than the stated one", "restore from a sound copy of the backup"))
+	}
 	return u.finish(ctx, &boardpb.Attachment{Name: name, Size: u.record.Size, Sha256: u.sum})
 }
 

@@ -3,4 +3,9 @@
 // The directory is the only record. A file's name says when it was taken, and by which node of which cluster, so the
 // schedule survives a restart and nodes can share a directory. The Raft index in a file's header says which file is
 // the newest, because a clock can be wrong.
+//
+// The backups share one copy of each attached file of the node's own store:
+//
+//	files/OWNER/SHA256       the content of a file
+//	files/OWNER/BACKUP.list  the files that a backup needs, so that removing old ones reads no backup
 package backups

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"raftboard/internal/format/filearchive"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
@@ -40,6 +41,9 @@ type Source interface {
 	// RequiredSpace is the free space below which the node refuses writes.
 	RequiredSpace() uint64
 	Wall() time.Time
+	// HasOwnFiles tells whether a backup must hold attached files, which FilesForBackup then gives.
+	HasOwnFiles() bool
+	FilesForBackup(context.Context) filearchive.Source
 }
 
 // Schedule takes the backups of one node. Set the exported fields before the first call.
@@ -51,10 +55,14 @@ type Schedule struct {
 	Logger   hclog.Logger
 
 	BesideData bool // Dir is on the volume of the node's data
+	// Fingerprint is that of the data directory. It is "" if Dir lies inside that directory, and so is copied with it.
+	Fingerprint string
 
-	owner    string  // stands for this node and its cluster
-	saved    *uint64 // the size of the state at the last backup that this process took
-	failures atomic.Uint64
+	node, clusterID string
+	lacksFiles      error   // why the newest backup lacks attached files that the store has, or nil
+	owner           string  // stands for this node and its cluster
+	saved           *uint64 // the size of the state at the last backup that this process took
+	failures        atomic.Uint64
 
 	mu        sync.Mutex // only Run changes the fields below, and it never holds the lock while it uses the disk
 	newest    file       // verified; without a name if there is none
@@ -100,7 +108,7 @@ func (s *Schedule) update(change func()) {
 
 // Run takes backups until ctx ends.
 func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID string) {
-	s.owner = owner(nodeName, clusterID)
+	s.node, s.clusterID = nodeName, clusterID
 	started := time.Now()
 	s.findNewest(ctx, src)
 	for s.awaitDue(ctx, src) {
@@ -109,24 +117,40 @@ func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID stri
 			if err == nil || ctx.Err() != nil {
 				break
 			}
-			if !errors.Is(err, errNoRoom) {
-				err = fmt.Errorf("%w; check the volume and the permissions of %s, or choose another --backup-dir", err, s.Dir)
-			}
-			s.failed(err)
+			s.failed(s.withAdvice(err))
 			_ = concurrent.Sleep(ctx, min(pause, s.Every))
 		}
 	}
 }
 
+func (s *Schedule) withAdvice(err error) error {
+	if errors.Is(err, errNoRoom) {
+		return err
+	}
+	return fmt.Errorf("%w; check the volume and the permissions of %s, or choose another --backup-dir", err, s.Dir)
+}
+
 // busy notes that the schedule uses the disk until done is called. The more bytes it handles, the later it counts as overdue.
 func (s *Schedule) busy(bytes uint64) (done func()) {
+	since, patience := s.busySince, s.patience // of the work that this is a part of, if any
 	s.update(func() { s.busySince, s.patience = time.Now(), overdueAfter+time.Duration(bytes>>30)*overduePerGiB })
-	return func() { s.update(func() { s.busySince = time.Time{} }) }
+	began := s.busySince
+	return func() {
+		if !since.IsZero() {
+			patience += time.Since(began)
+		}
+		s.update(func() { s.busySince, s.patience = since, patience })
+	}
 }
 
 // findNewest looks for the newest undamaged backup. The next backup is due one interval after that one.
 func (s *Schedule) findNewest(ctx context.Context, src Source) {
 	defer s.busy(src.StateBytes())()
+	if s.claim() != nil { // the next backup, which is then due, reports why
+		s.update(func() { s.newest, s.files = file{}, 0 })
+		return
+	}
+	_ = os.Remove(s.attachedTemp())
 	_ = os.Remove(s.tempPath()) // a crash left it; the next backup reports it if it stays
 	files, _ := s.list(ctx)     // the next backup, which is then due, reports a fault of the directory
 	// Skip the files that fail the check, for which examine returns nil.
@@ -142,6 +166,7 @@ func (s *Schedule) findNewest(ctx context.Context, src Source) {
 		s.update(func() { s.newest, s.files = file{}, len(files) })
 	default:
 		s.retain(files[0], files[1:]) // prune now, so that a lowered Keep makes room even if no new backup fits
+		s.completeNewest(ctx, src)
 	}
 }
 
@@ -161,6 +186,8 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 		done()
 		if errors.Is(err, fs.ErrNotExist) {
 			s.findNewest(ctx, src)
+		} else if s.lacksFiles != nil {
+			s.completeNewest(ctx, src)
 		}
 		if s.outgrown(src) {
 			break
@@ -208,12 +235,29 @@ func (s *Schedule) take(ctx context.Context, src Source) error {
 		return err
 	}
 	s.retain(made, slices.DeleteFunc(files, func(f file) bool { return f.name == made.name }))
+	if s.lacksFiles != nil { // removing the old backups may have made room
+		s.completeNewest(ctx, src)
+	}
 	return nil
+}
+
+// completeNewest copies the attached files that the newest backup still lacks, and reports it if that fails.
+func (s *Schedule) completeNewest(ctx context.Context, src Source) {
+	const lacking = "it holds the boards, but not all attached files"
+	s.lacksFiles = s.copyAttached(ctx, src, s.newest.name)
+	switch {
+	case ctx.Err() != nil:
+	case s.lacksFiles != nil:
+		s.failed(fmt.Errorf(lacking+": %w", s.withAdvice(s.lacksFiles)))
+	case strings.HasPrefix(s.failure, lacking):
+		s.update(func() { s.failure = "" })
+	}
 }
 
 // retain makes a verified file the newest, and removes what it replaces.
 func (s *Schedule) retain(newest file, older []file) {
 	remain, err := s.prune(older)
+	err = errors.Join(err, s.pruneAttached())
 	oldest := newest
 	if kept := min(s.Keep-1, len(older)); kept > 0 {
 		oldest = older[kept-1]

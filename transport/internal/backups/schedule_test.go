@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm"
+	"raftboard/internal/format/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -37,6 +38,7 @@ type machine struct {
 	name, cluster string
 	keep          int
 	compress      bool
+	fingerprint   string
 	schedule      *Schedule
 	stop          func()
 
@@ -58,7 +60,7 @@ func (m *machine) restart() {
 	m.stop()
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var running sync.WaitGroup
-	m.schedule = &Schedule{Every: every, Keep: m.keep, Compress: m.compress, Dir: m.dir, Logger: hclog.NewNullLogger()}
+	m.schedule = &Schedule{Every: every, Keep: m.keep, Compress: m.compress, Fingerprint: m.fingerprint, Dir: m.dir, Logger: hclog.NewNullLogger()}
 	running.Go(func() { m.schedule.Run(ctx, m, m.name, m.cluster) })
 	m.stop = func() { cancel(); running.Wait() }
 	m.t.Cleanup(m.stop)
@@ -91,6 +93,10 @@ func (m *machine) WriteSnapshot(w io.Writer) error {
 func (m *machine) StateBytes() uint64    { return m.stateBytes.Load() }
 func (m *machine) RequiredSpace() uint64 { return m.required.Load() }
 func (m *machine) Wall() time.Time       { return time.Now().Add(time.Duration(m.skew.Load())) }
+
+// The tests of package attachments have backups with files.
+func (m *machine) HasOwnFiles() bool                                 { return false }
+func (m *machine) FilesForBackup(context.Context) filearchive.Source { return nil }
 
 type writerFunc func([]byte) (int, error)
 
@@ -361,5 +367,26 @@ func TestABackupComesEarlyWhenTheDataHasDoubledAndNoOldOneWouldGo(t *testing.T) 
 			pass(10 * time.Minute)
 		}
 		m.want("01T0000", "01T0001", "01T0021")
+	})
+}
+
+func TestACopyOfADataDirectoryRemovesNoBackupOfItsOriginal(t *testing.T) {
+	onMachine(t, func(t *testing.T, m *machine) {
+		m.fingerprint = "original"
+		m.restart()
+		pass(2 * every)
+		before := m.names()
+		m.fingerprint = "copy"
+		m.restart()
+		pass(10 * every)
+		after := m.names()
+		for _, name := range before {
+			if !slices.Contains(after, name) {
+				t.Errorf("the copy has removed %s", name)
+			}
+		}
+		if len(after) != len(before)+m.keep {
+			t.Errorf("the directory has %q", after)
+		}
 	})
 }

@@ -17,8 +17,8 @@ func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copie
 	if s == nil || !s.BesideData {
 		return 0, 0
 	}
-	self := owner(nodeName, clusterID) // not s.owner, because Run may not have set it yet
-	entries, _ := os.ReadDir(s.Dir)    // the next backup reports a fault of the directory
+	self, _, _ := s.findOwner(nodeName, clusterID) // not s.owner, which belongs to Run
+	entries, _ := os.ReadDir(s.Dir)                // the next backup reports a fault of the directory
 	for _, entry := range entries {
 		if _, isOwn := s.parseName(entry.Name(), self); !isOwn && entry.Name() != tempName(self) {
 			continue // the schedule will never remove it

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftboard/internal/format/compressed"
+	"raftboard/internal/format/filearchive"
 	"raftboard/internal/format/units"
 	"raftboard/internal/system/platform"
 )
@@ -29,6 +30,9 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 	if err := platform.MakeDirs(s.Dir, 0o700); err != nil { // somebody may have removed it to make room
 		return file{}, err
 	}
+	if err := s.claim(); err != nil {
+		return file{}, err
+	}
 	temp := s.tempPath()
 	// Remove what an interrupted backup has left, so that it does not count when the room is measured.
 	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -46,7 +50,7 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 		return file{}, err
 	}
 	fill := func(f *os.File) error {
-		w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, syncEveryBytes) }}
+		w := s.newSteadyWriter(ctx, src, f)
 		if err := writeTo(w); err != nil {
 			return err
 		}
@@ -54,12 +58,23 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 		return platform.Inherit(f, s.path(made.name))
 	}
 	check := func(temp string) error {
-		header, err := read(ctx, temp, verify)
+		attached, parse := filearchive.Sizes{}, parser(verify)
+		if src.HasOwnFiles() {
+			parse = verifyAndCollect(attached)
+		}
+		header, err := read(ctx, temp, parse)
 		if err != nil {
 			return fmt.Errorf("the new file did not pass its check: %w", err)
 		}
 		made.index = header.Applied
-		return nil
+		if len(attached) > 0 {
+			if err := s.writeList(made.name, attached); err != nil {
+				return err
+			}
+		}
+		// The files come first, so that a backup is whole once it has its name. But the boards are worth keeping without them.
+		s.lacksFiles = s.copyAttached(ctx, src, made.name)
+		return ctx.Err()
 	}
 	if err := (platform.WholeFile{Path: s.path(made.name), Temp: temp, Fill: fill, Check: check}).Write(); err != nil {
 		return file{}, err
@@ -91,6 +106,10 @@ type steadyWriter struct {
 	file            *os.File
 	checkRoom       func() error
 	written, synced uint64
+}
+
+func (s *Schedule) newSteadyWriter(ctx context.Context, src Source, f *os.File) *steadyWriter {
+	return &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, syncEveryBytes) }}
 }
 
 func (w *steadyWriter) Write(b []byte) (int, error) {

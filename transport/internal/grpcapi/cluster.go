@@ -1,9 +1,9 @@
 package grpcapi
 
 import (
+	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -280,7 +280,7 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 		Disk: query.DiskBudget(view), AttachmentGraceMs: view.AttachmentGraceMs()}, nil
 }
 
-// Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.
+// Snapshot takes a snapshot of this node's state and streams it, with the files of the node's own store. Any node can, once it has caught up.
 func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
 	ctx := stream.Context()
 	const onlyReads = true
@@ -304,26 +304,33 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 	if refused := service.CheckBackupLevel(ctx, n.View()); refused != nil {
 		return refusal.StatusOf(refused, f.Member.Leader())
 	}
-	buffer := make([]byte, snapshotChunk)
-	for {
-		size, err := io.ReadFull(data, buffer)
+	var stopped error // why the stream takes no more
+	out := bufio.NewWriterSize(chunkSender(func(data []byte) error {
 		// Stop if the caller's credential has been revoked or has expired meanwhile.
-		if refused := board.Holds(n.View().Cluster(), actor); refused != nil {
-			return refusal.StatusOf(refused, f.Member.Leader())
+		if stopped = refusal.StatusOf(board.Holds(n.View().Cluster(), actor), f.Member.Leader()); stopped == nil {
+			stopped = stream.Send(&wirepb.SnapshotChunk{Index: index, Term: term, Data: slices.Clone(data)})
 		}
-		if size > 0 {
-			chunk := &wirepb.SnapshotChunk{Index: index, Term: term, Data: slices.Clone(buffer[:size])}
-			if err := stream.Send(chunk); err != nil {
-				return err
-			}
-		}
-		switch {
-		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return nil
-		case err != nil:
-			return refusal.StatusOf(refusal.New(boardpb.Code_CODE_INTERNAL, "the snapshot cannot be read: "+err.Error(), "take it at another node"), nil)
+		return stopped
+	}), snapshotChunk)
+	if err = f.Service.WriteBackup(ctx, out, data); err == nil {
+		err = out.Flush()
+	}
+	if err != nil && stopped == nil {
+		return refusal.StatusOf(refusal.New(boardpb.Code_CODE_INTERNAL, "the snapshot cannot be read: "+err.Error(), "take it at another node"), nil)
+	}
+	return stopped
+}
+
+// chunkSender is a writer that passes its bytes on in chunks of at most snapshotChunk.
+type chunkSender func(data []byte) error
+
+func (send chunkSender) Write(data []byte) (int, error) {
+	for chunk := range slices.Chunk(data, snapshotChunk) {
+		if err := send(chunk); err != nil {
+			return 0, err
 		}
 	}
+	return len(data), nil
 }
 
 // Status returns the cluster's record, and what each node says of itself. A node that does not answer in time is shown as

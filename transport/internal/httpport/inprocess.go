@@ -15,8 +15,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
-	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
@@ -37,7 +37,7 @@ func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 
 // atNewestLevel adds the metadata by which a gRPC client of this version says that it knows the newest feature level.
 func atNewestLevel(ctx context.Context) context.Context {
-	return metadata.NewIncomingContext(ctx, metadata.Pairs(query.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
+	return metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
 }
 
 // admit checks the caller's rate of calls, and copies request into own, which the node may then keep and change.

@@ -3,9 +3,12 @@ package service
 import (
 	"context"
 	"fmt"
+	"io"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/filearchive"
 	"raftboard/node"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
@@ -25,6 +28,9 @@ func (s *Service) BackupView(ctx context.Context, n *node.Node, stale bool) (*st
 	return view, refused
 }
 
+// LevelHeader is the metadata in which a caller states the highest feature level that it knows.
+const LevelHeader = query.LevelHeader
+
 // CheckBackupLevel refuses a backup to a caller that knows only a lower feature level than the cluster's. That caller would drop
 // the fields that it does not know when it writes the file, or be unable to check it.
 func CheckBackupLevel(ctx context.Context, view *state.View) *boardpb.Result {
@@ -37,4 +43,28 @@ func CheckBackupLevel(ctx context.Context, view *state.View) *boardpb.Result {
 		fmt.Sprintf("take the backup with the raftboard binary or Go client of the nodes' release; other gRPC clients send the metadata %s: %d", query.LevelHeader, level))
 	r.Got, r.Limit = uint64(known), uint64(level)
 	return r
+}
+
+// OwnFiles are the attached files in the node's own store, which its backups hold.
+type OwnFiles interface {
+	HasOwnFiles() bool
+	FilesForBackup(context.Context) filearchive.Source
+}
+
+// WriteBackup copies a snapshot to w, and then the files of the node's own store that it refers to.
+func (s *Service) WriteBackup(ctx context.Context, w io.Writer, snapshot io.Reader) error {
+	if !s.Files.HasOwnFiles() {
+		_, err := io.Copy(w, snapshot)
+		return err
+	}
+	// The snapshot itself says which files it needs. A View would be of another moment.
+	files := filearchive.Sizes{}
+	_, err := fsm.ReadSnapshot(io.TeeReader(snapshot, w), func(r *boardpb.SnapshotRecord) error {
+		files.Add(state.FilesOf(r))
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	return filearchive.Write(w, files, s.Files.FilesForBackup(ctx))
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/filearchive"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -20,8 +22,9 @@ const (
 	MaxExports  = 4         // at once on one node
 )
 
-// ServeExport streams one board: a header, every record, and an end. All come from one View and so from one rev. The export
-// takes only the memory of one message, beside what that View holds.
+// ServeExport streams one board: a header, every record, an end, and any files of the node's own store.
+// The records come from one View and so from one rev.
+// The export takes only the memory of one message, beside what that View holds.
 func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request *wirepb.ExportRequest,
 	send func(*wirepb.ExportResponse) error) *boardpb.Result {
 	if refused := checkExport(actor, request); refused != nil {
@@ -62,7 +65,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 		return refused
 	}
 	// The last argument checks before each message that the caller's credential is still valid.
-	return s.export(b, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
+	return s.export(ctx, b, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
 }
 
 func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
@@ -90,13 +93,14 @@ type exporter struct {
 	page            []*boardpb.SnapshotRecord
 	size            int
 	count           uint64
+	files           filearchive.Sizes // those that the records refer to
 }
 
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *Service) export(b *state.Board, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
-	x := &exporter{s: s, send: send, checkCredential: checkCredential, pace: pace}
+func (s *Service) export(ctx context.Context, b *state.Board, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
+	x := &exporter{s: s, send: send, checkCredential: checkCredential, pace: pace, files: filearchive.Sizes{}}
 	digest := b.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
@@ -106,8 +110,13 @@ func (s *Service) export(b *state.Board, pace *exportPace, send func(*wirepb.Exp
 	if err == nil {
 		err = x.flush()
 	}
+	end := &wirepb.ExportEnd{Records: x.count, Level: b.Cluster().Level, FilesFollow: len(x.files) > 0 && s.Files.HasOwnFiles()}
 	if err == nil {
-		err = x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_End{End: &wirepb.ExportEnd{Records: x.count}}})
+		err = x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_End{End: end}})
+	}
+	if err == nil && end.FilesFollow {
+		x.pace = nil // the files keep no View in memory, so they may take any time
+		err = filearchive.Write(x, x.files, s.Files.FilesForBackup(ctx))
 	}
 	switch {
 	case x.stopped != nil:
@@ -127,7 +136,16 @@ func (x *exporter) add(r *boardpb.SnapshotRecord) error {
 	}
 	x.page, x.size = append(x.page, r), x.size+n
 	x.count++
+	x.files.Add(state.FilesOf(r))
 	return nil
+}
+
+// Write sends a piece of the archive of files.
+func (x *exporter) Write(data []byte) (int, error) {
+	if err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Files{Files: slices.Clone(data)}}); err != nil {
+		return 0, err
+	}
+	return len(data), nil
 }
 
 func (x *exporter) flush() error {
@@ -149,6 +167,9 @@ func (x *exporter) put(m *wirepb.ExportResponse) error {
 	x.stopped = x.checkCredential()
 	if x.stopped != nil {
 		return errCut
+	}
+	if x.pace == nil {
+		return x.send(m)
 	}
 	if err := x.pace.next(); err != nil {
 		x.stopped = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),

@@ -42,6 +42,7 @@ type Service struct {
 	Hooks    Hooks
 	Bells    Bells
 	Indexes  *query.Indexes
+	Files    OwnFiles
 	metrics  *metrics.Metrics
 	logger   hclog.Logger
 	receipts *receipts

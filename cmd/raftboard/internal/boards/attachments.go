@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +11,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -87,17 +85,17 @@ func (a *app) lostFiles(lead string, problems []*wirepb.AttachmentProblem) error
 		return nil
 	}
 	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(len(lost), "file"),
-		Hint: a.console.Hint("copy the store's backup into it, or attach the same content to a new key; then run {attachments-check --verify}")}
+		Hint: a.console.Hint("restore a backup that holds the files, copy the store's backup into the store, or attach the same content to a new key; then run {attachments-check --verify}")}
 }
 
-// checkRestored checks that the store has the attached files of boards that have just been restored.
-func (a *app) checkRestored(ctx context.Context, boards []string) error {
+// checkRestored returns the attached files that the store lacks for boards that have just been restored.
+func (a *app) checkRestored(ctx context.Context, boards []string) ([]*wirepb.AttachmentProblem, error) {
 	var lost []*wirepb.AttachmentProblem
 	for _, name := range boards {
 		total, err := a.checkAttachments(ctx, &wirepb.CheckAttachmentsRequest{Board: name})
 		if err != nil {
 			a.console.WarnOfLoss("%s", a.console.Hint("the restore is complete, but its files were not checked; to do that: {attachments-check}"))
-			return err
+			return nil, err
 		}
 		say := a.console.Warn
 		lost = append(lost, total.Problems...)
@@ -106,30 +104,5 @@ func (a *app) checkRestored(ctx context.Context, boards []string) error {
 		}
 		say("board %s: %s", name, checkedText(total))
 	}
-	return a.lostFiles("the restore is complete, but ", lost)
-}
-
-// references maps the SHA-256 of each attached file that a backup refers to, to the file's size.
-type references map[string]uint64
-
-func (refs references) take(r *boardpb.SnapshotRecord) error {
-	for _, f := range slices.Concat(r.GetEntry().GetAttachments(), r.GetFiring().GetAttachments(), r.GetItemReview().GetOffer().GetAttachments(),
-		r.GetItemReview().GetCarriedFiles(), r.GetItemReview().GetFailed().GetAttachments()) {
-		refs[f.Sha256] = f.Size
-	}
-	return nil
-}
-
-// noteReferences warns that a backup holds only references to the attached files, not their content. It returns the command's answer
-// with the number and the total size of those files added.
-func (a *app) noteReferences(refs references, answer render.Object) render.Object {
-	if len(refs) == 0 {
-		return answer
-	}
-	bytes := uint64(0)
-	for _, size := range refs {
-		bytes += size
-	}
-	a.console.Warn("note: this copy holds only references to %s (%s); back up the store of attachments too", cli.CountOf(len(refs), "attached file"), render.Bytes(bytes))
-	return append(answer, render.Obj("referenced_files", len(refs), "referenced_bytes", bytes)...)
+	return lost, nil
 }

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +24,9 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 	var to string
 	var compress compression
 	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Save one board as JSON Lines (roles operator and backup)",
-		Long: `The file has history, leases, loops and events, and ends with a checksum. It holds every
-acknowledged write, so it needs a majority of nodes; --consistency stale takes what one node has. An
-existing file is never replaced.`,
+		Long: `The file has history, leases, loops and events, then a checksum, and then the attached files, unless
+the nodes run with --attachments. It holds every acknowledged write, so it needs a majority of nodes;
+--consistency stale takes what one node has. An existing file is never replaced.`,
 		Example: `raftboard board create vega
 raftboard board snapshot vega --to vega.jsonl`,
 		Args: cobra.MaximumNArgs(1),
@@ -78,10 +79,10 @@ func (a *app) saveExport(ctx context.Context, export exporter, path string, comp
 		return err
 	}
 	if userfile.IsStdout(path) {
-		a.noteReferences(head.files, nil)
-		return nil
+		a.noteFiles(&head.files, nil)
+		return a.unsavedFiles(&head.files)
 	}
-	return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "saved"))
+	return cmp.Or(a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "saved")), a.unsavedFiles(&head.files))
 }
 
 // closeBoard closes a board and saves it. Closing cannot be undone, so a file first gets a copy of the open
@@ -113,7 +114,7 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 		err = a.console.Save(path, "", export)
 	}
 	if err == nil {
-		return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "closed the board and saved"))
+		return cmp.Or(a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "closed the board and saved")), a.unsavedFiles(&head.files))
 	}
 	if toFile {
 		a.console.Warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
@@ -229,7 +230,7 @@ raftboard board replay lyra.jsonl`,
 }
 
 func (a *app) exportObject(path string, h savedBoard) render.Object {
-	return a.noteReferences(h.files, render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
+	return a.noteFiles(&h.files, render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
 		"digest", h.Digest, "sha256", h.SHA256, "time", render.Time(h.WallMs)))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,13 +17,15 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 
 // whatARestoreDoes is the help text that snapshot restore and board import share.
 const whatARestoreDoes = `A restored board gets a new identity, called its incarnation. Its loops have ended, held items are
-free, and lease handles and cursors from before are refused. If the store lacks attached files, the
-command names them after the restore, and exits with 1. Schedules are paused until you resume them.`
+free, and lease handles and cursors from before are refused. Attached files that the backup holds
+are restored first. If the store lacks others, the command names them after the restore, and exits
+with 1. Schedules are paused until you resume them.`
 
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
@@ -48,6 +51,9 @@ raftboard snapshot restore drill.snap --dry-run`,
 			file.KeepPiped(a.notePipedInMemory)
 			header, boards, err := file.proveSnapshot()
 			if err != nil {
+				return err
+			}
+			if err := file.files.lookBeside(ctx, args[0]); err != nil {
 				return err
 			}
 			if err := a.sameCluster(ctx, header, newCluster); err != nil {
@@ -98,6 +104,7 @@ raftboard board import juno.jsonl --yes`,
 			if err := file.Read(head.prove, file.damaged); err != nil {
 				return err
 			}
+			file.files = &head.files
 			return a.restore(ctx, c, file, []*storedBoard{head.stored}, nil, yes)
 		}})
 	yes.Declare(c.Flags())
@@ -160,12 +167,25 @@ func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boa
 	if ok, err := a.console.Confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err
 	}
+	// The files come first, so that no worker gets an item whose files are not back yet.
+	wanted := filearchive.Sizes{}
+	var withFiles []string
+	for _, b := range boards {
+		if files := file.files.byBoard[b.name]; len(files) > 0 {
+			maps.Copy(wanted, files)
+			withFiles = append(withFiles, b.name)
+		}
+	}
+	if err := a.restoreFiles(ctx, c, file, wanted); err != nil {
+		a.console.Warn("no board was changed")
+		return err
+	}
 	u := newUpload(a, c, there)
 	if err := u.send(ctx, file, boards); err != nil {
 		return errors.Join(u.printRestored(), u.explainNoRoom(err, forecast, boards))
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
-	return errors.Join(u.printRestored(), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, u.withFiles))
+	return errors.Join(u.printRestored(), a.restoreCredentials(ctx, c, credentials), a.finishFiles(ctx, c, file, withFiles))
 }
 
 // checkLevel refuses a saved board whose records a cluster at this level cannot store. The nodes

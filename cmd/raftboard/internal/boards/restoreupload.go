@@ -1,7 +1,6 @@
 package boards
 
 import (
-	"cmp"
 	"context"
 
 	"google.golang.org/protobuf/proto"
@@ -25,11 +24,9 @@ type upload struct {
 
 	// These are about the board that is being sent.
 	restorer   *client.Restorer
-	refs       references
 	sent, told uint64 // the bytes so far, and at the last note of progress
 
-	restored  render.View
-	withFiles []string // the restored boards that refer to attached files
+	restored render.View
 }
 
 func newUpload(a *app, c *client.Client, there map[string]*wirepb.BoardRow) *upload {
@@ -46,7 +43,6 @@ func (u *upload) send(ctx context.Context, file savedFile, boards []*storedBoard
 func (u *upload) sendRecord(ctx context.Context, r *boardpb.SnapshotRecord) error {
 	if u.restorer == nil { // this is the first record of a board
 		u.restorer = u.client.RestoreBoard(r.Board)
-		u.refs = references{}
 		u.sent, u.told = 0, 0
 	}
 	u.sent += uint64(proto.Size(r))
@@ -54,7 +50,7 @@ func (u *upload) sendRecord(ctx context.Context, r *boardpb.SnapshotRecord) erro
 		u.console.Warn("board %s: %s sent", r.Board, render.Bytes(u.sent))
 		u.told = u.sent
 	}
-	return cli.Refused(cmp.Or(u.refs.take(r), u.restorer.Record(ctx, r)))
+	return cli.Refused(u.restorer.Record(ctx, r))
 }
 
 func (u *upload) finish(ctx context.Context, b *storedBoard) error {
@@ -68,9 +64,6 @@ func (u *upload) finish(ctx context.Context, b *storedBoard) error {
 		return err
 	}
 	u.notePausedSchedules(ctx, b.name)
-	if len(u.refs) > 0 {
-		u.withFiles = append(u.withFiles, b.name)
-	}
 	o := render.Obj("board", b.name, "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.rev)
 	o.AddSet("replaces", was)
 	u.restored.Lines = append(u.restored.Lines, o)

@@ -1,7 +1,6 @@
 package boards
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -19,32 +18,36 @@ import (
 // A saved file may be larger than the memory, so no command keeps its records. A restore reads the file once to check
 // it, and again to send it. The cluster refuses records that do not add up to the digest of the first reading.
 
-type recordFunc = func(*boardpb.SnapshotRecord) error
+type (
+	recordFunc = func(*boardpb.SnapshotRecord) error
+	restFunc   = func(io.Reader) error // reads the archive of attached files that follows the records
+)
 
 // savedFile is an open snapshot or board file.
 type savedFile struct {
 	*userfile.Backup
 	path    string
-	parse   func(io.Reader, recordFunc) error
+	files   *savedFiles // filled by the first reading
+	parse   func(io.Reader, recordFunc, restFunc) error
 	damaged func(error) error // turns a fault in the file into the error for the user
 }
 
 func (a *app) openSnapshot(path string) (savedFile, error) {
 	backup, err := a.console.In.OpenBackup(path)
-	parse := func(r io.Reader, each recordFunc) error {
-		_, err := readSnapshot(r, each)
+	parse := func(r io.Reader, each recordFunc, rest restFunc) error {
+		_, err := readSnapshot(r, each, rest)
 		return err
 	}
-	return savedFile{backup, path, parse, func(err error) error { return a.noSnapshot(path, err) }}, err
+	return savedFile{backup, path, &savedFiles{}, parse, func(err error) error { return a.noSnapshot(path, err) }}, err
 }
 
 func (a *app) openExport(path string) (savedFile, error) {
 	backup, err := a.console.In.OpenBackup(path)
-	parse := func(r io.Reader, each recordFunc) error {
-		_, err := client.ReadExport(userfile.Decoded(r), each)
+	parse := func(r io.Reader, each recordFunc, rest restFunc) error {
+		_, err := client.ReadExportAndFiles(userfile.Decoded(r), each, rest)
 		return err
 	}
-	return savedFile{backup, path, parse, func(err error) error { return a.noExport(userfile.Label(path), err) }}, err
+	return savedFile{backup, path, &savedFiles{}, parse, func(err error) error { return a.noExport(userfile.Label(path), err) }}, err
 }
 
 func (a *app) noExport(label string, err error) error {
@@ -56,8 +59,8 @@ func (a *app) notePipedInMemory(cause error) {
 	a.console.Warn("note: the backup stays in memory (%v); name a file instead of a pipe, or set %s to a folder with room for it", cause, spool.DirVariable())
 }
 
-func readSnapshot(r io.Reader, each recordFunc) (*boardpb.SnapshotHeader, error) {
-	in := bufio.NewReader(r)
+func readSnapshot(r io.Reader, each recordFunc, rest restFunc) (*boardpb.SnapshotHeader, error) {
+	in := fsm.SnapshotReader(r)
 	// An error can be ignored here, because the next read gets it again.
 	head, _ := in.Peek(4)
 	beginsAsText := userfile.MarkedEncoding(string(head)) != nil
@@ -65,7 +68,10 @@ func readSnapshot(r io.Reader, each recordFunc) (*boardpb.SnapshotHeader, error)
 	if err != nil && beginsAsText {
 		return nil, errors.New("it was saved as text, as the > of Windows PowerShell does")
 	}
-	return header, err
+	if err != nil {
+		return nil, err
+	}
+	return header, rest(in)
 }
 
 // storedBoard is what the first reading learns of a board.
@@ -113,7 +119,8 @@ func (c *contents) finish() []*storedBoard {
 func (f savedFile) proveSnapshot() (header *boardpb.SnapshotHeader, boards []*storedBoard, err error) {
 	err = f.Read(func(r io.Reader) (err error) {
 		var c contents
-		if header, err = readSnapshot(r, c.take); err != nil {
+		take := func(r *boardpb.SnapshotRecord) error { return errors.Join(f.files.take(r), c.take(r)) }
+		if header, err = readSnapshot(r, take, f.files.readArchive); err != nil {
 			return err
 		}
 		boards = c.finish()
@@ -125,17 +132,17 @@ func (f savedFile) proveSnapshot() (header *boardpb.SnapshotHeader, boards []*st
 // savedBoard is what a check learns of an export.
 type savedBoard struct {
 	client.Exported
-	files  references
+	files  savedFiles
 	stored *storedBoard
 }
 
 // prove checks that the records of an export come to the digest that its first line names.
 func (s *savedBoard) prove(r io.Reader) (err error) {
 	var c contents
-	s.files = references{}
-	s.Exported, err = client.ReadExport(userfile.Decoded(r), func(r *boardpb.SnapshotRecord) error {
+	s.files = savedFiles{}
+	s.Exported, err = client.ReadExportAndFiles(userfile.Decoded(r), func(r *boardpb.SnapshotRecord) error {
 		return errors.Join(s.files.take(r), c.take(r))
-	})
+	}, s.files.readArchive)
 	if err != nil {
 		return err
 	}
@@ -176,7 +183,7 @@ func (f savedFile) eachRecord(boards []*storedBoard, each recordFunc, ended func
 		}
 		return nil
 	}
-	err := f.Read(func(r io.Reader) error { return f.parse(r, take) }, f.damaged)
+	err := f.Read(func(r io.Reader) error { return f.parse(r, take, func(io.Reader) error { return nil }) }, f.damaged)
 	switch {
 	// A callback has failed, or all boards were read. Either way, err only says that take has stopped the reading.
 	case failed != nil, len(boards) == 0:

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 )
@@ -29,8 +29,9 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 	var compress compression
 	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a backup of the whole cluster to a file",
 		Long: `The backup holds every acknowledged write, so it needs a majority of nodes; --consistency stale
-takes what one node has. The file appears only once it is complete and checked, and never replaces
-another. With - as FILE it goes to standard output, so check the exit code.`,
+takes what one node has. It also holds the attached files, unless the nodes run with --attachments.
+The file appears only once it is complete and checked, and never replaces another. With - as FILE
+it goes to standard output, so check the exit code.`,
 		Example: `raftboard snapshot save "backup-$(date +%F).snap"
 raftboard snapshot save compressed.snap.zst`,
 		Args: cobra.ExactArgs(1),
@@ -89,14 +90,14 @@ func (a *app) saveSnapshot(ctx context.Context, path string, compress *compressi
 	if a.staleBackup() {
 		snapshot = c.SnapshotStale
 	}
-	refs := references{} // the attached files that the snapshot refers to
+	var files savedFiles
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
 	content := userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = snapshot(ctx, w)
 		return cli.Refused(err)
 	}, Check: func(r io.Reader) (err error) {
-		if header, err = fsm.ReadSnapshot(r, refs.take); err != nil {
+		if header, err = readSnapshot(r, files.take, files.readArchive); err != nil {
 			return fmt.Errorf("the copy is damaged: %w", err)
 		}
 		return nil
@@ -106,7 +107,8 @@ func (a *app) saveSnapshot(ctx context.Context, path string, compress *compressi
 	}
 	o := render.Obj("file", path, "index", index, "term", term, "format", header.GetFormat(), "digest",
 		fmt.Sprintf("%x", header.GetDigest()))
-	return a.console.PrintSaved(path, a.noteReferences(refs, o), fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest()))
+	line := fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest())
+	return cmp.Or(a.console.PrintSaved(path, a.noteFiles(&files, o), line), a.unsavedFiles(&files))
 }
 
 // boardTally counts what a snapshot holds of one board.
@@ -120,14 +122,14 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 		Example: `raftboard snapshot save check.snap
 raftboard snapshot inspect check.snap`,
 		Args: cobra.ExactArgs(1),
-		Run: func(_ context.Context, args []string) error {
+		Run: func(ctx context.Context, args []string) error {
 			f, err := a.openSnapshot(args[0])
 			if err != nil {
 				return err
 			}
 			defer f.Close()
 			var order []string
-			tallies, refs := map[string]*boardTally{}, references{}
+			tallies := map[string]*boardTally{}
 			count := func(r *boardpb.SnapshotRecord) error {
 				t := tallies[r.GetBoard()]
 				if t == nil {
@@ -136,17 +138,20 @@ raftboard snapshot inspect check.snap`,
 					order = append(order, r.GetBoard())
 				}
 				t.count(r)
-				return refs.take(r)
+				return f.files.take(r)
 			}
 			var header *boardpb.SnapshotHeader
 			err = f.Read(func(r io.Reader) (err error) {
-				header, err = readSnapshot(r, count)
+				header, err = readSnapshot(r, count, f.files.readArchive)
 				return err
 			}, f.damaged)
 			if err != nil {
 				return err
 			}
-			return a.printSnapshot(args[0], header, order, tallies, refs)
+			if err := f.files.lookBeside(ctx, args[0]); err != nil {
+				return err
+			}
+			return a.printSnapshot(args[0], header, order, tallies, f.files)
 		}})
 }
 
@@ -170,7 +175,7 @@ func (t *boardTally) count(r *boardpb.SnapshotRecord) {
 	}
 }
 
-func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []string, tallies map[string]*boardTally, refs references) error {
+func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []string, tallies map[string]*boardTally, files *savedFiles) error {
 	table := &render.Table{Columns: render.Cols("BOARD", "REV", "VERSIONS", "LEASES", "LOOPS", "EVENTS"),
 		Title: fmt.Sprintf("SNAPSHOT %s   format %d   index %d   term %d   digest %x   checksum ok", path, h.GetFormat(),
 			h.GetApplied(),
@@ -187,5 +192,5 @@ func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []stri
 	}
 	o := render.Obj("file", path, "format", h.GetFormat(), "index", h.GetApplied(), "term", h.GetTerm(),
 		"digest", fmt.Sprintf("%x", h.GetDigest()), "boards", boards)
-	return a.console.Out.Print(render.View{Object: a.noteReferences(refs, o), Names: []string{path}, Table: table})
+	return a.console.Out.Print(render.View{Object: a.noteFiles(files, o), Names: []string{path}, Table: table})
 }

@@ -1,0 +1,41 @@
+package attachments
+
+import (
+	"context"
+	"errors"
+	"path"
+
+	"raftboard/transport/internal/blob"
+)
+
+// The mark of history.go reveals a copy of a data directory only if the original has been active since. So each node also notes in
+// the store the fingerprint of its data directory, called its home. A leader that runs on another one deletes nothing.
+
+func (s *Service) homeName(node string) string { return path.Join(s.clusterID(), "homes", node) }
+
+// isAtHome tells whether this node runs on the data directory that the store has on record. If it has none, it records this one.
+func (s *Service) isAtHome(ctx context.Context) (bool, error) {
+	if !s.Configured { // the default store is copied with its data directory
+		return true, nil
+	}
+	name := s.homeName(s.Member.Self.Id)
+	home, err := s.Store.Get(ctx, name)
+	if errors.Is(err, blob.ErrMissing) {
+		// A failure must not stop the deletions, because only they make room in a full store. The next probe tries again.
+		_ = s.Store.Put(ctx, name, []byte(s.Fingerprint))
+		return true, nil
+	}
+	return string(home) == s.Fingerprint, err
+}
+
+// forgetHomes lets every node record its present data directory, and records this node's at once.
+func (s *Service) forgetHomes(ctx context.Context) error {
+	homes, err := s.Store.List(ctx, s.homeName(""))
+	for _, home := range homes {
+		err = errors.Join(err, s.Store.Remove(ctx, s.homeName(home.Name)))
+	}
+	if err == nil {
+		_, err = s.isAtHome(ctx)
+	}
+	return err
+}
