@@ -10,14 +10,7 @@ import (
 )
 
 // The feature level of a cluster says which rules all its nodes know. It stays below this binary's level while an older
-// node is a member, or while an operator holds it back. docs/feature-levels.md lists what a lower level can cost in data
-// or work. The following differences cost only time or detail:
-//   - Up to level 3, all boards wait while one completion unblocks many items.
-//   - Up to level 2, timestamps stand still after a leader's clock was ahead, until the clocks have caught up. Removed items
-//     are not counted, so after the level has risen, the answer of `results` has removed_incomplete.
-//   - At level 1, one claim examines only 1,024 items, though the Go client and the CLI then search further. If a waiting claim
-//     is granted after its caller has gone, the item stays held for the whole lease. All boards wait while a board is imported,
-//     forked or compacted.
+// node is a member, or while an operator holds it back. docs/upgrade.md lists what a held level costs.
 
 // RequiredLevel is the feature level that a command needs. The leader does not propose it below that
 // level, because an older node would stop at a new operation and ignore a new field.

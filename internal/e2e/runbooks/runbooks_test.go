@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,7 +54,11 @@ func TestUpgradeAndReturn(t *testing.T) {
 	for i, path := range releases {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
-			c := upgradeAndReturn(t, machines.Quote(path))
+			upgrade := upgradeAndReturn
+			if mustStop(path) {
+				upgrade = upgradeByStopping
+			}
+			c := upgrade(t, machines.Quote(path))
 			if i == len(releases)-1 { // by now the clusters are alike
 				letTheNodesManageTheirCertificates(c)
 			}
@@ -61,16 +66,39 @@ func TestUpgradeAndReturn(t *testing.T) {
 	}
 }
 
-func upgradeAndReturn(t *testing.T, released string) *cluster {
+// mustStop recognises the binaries of the releases before 0.6.0 by their commits.
+func mustStop(binary string) bool {
+	return slices.ContainsFunc([]string{"0e6eedc", "c093288", "ba2b6814", "8d589a3a", "be96e021"},
+		func(commit string) bool { return strings.Contains(filepath.Base(binary), commit) })
+}
+
+// deployRelease deploys and fills a cluster with a release on all machines. It then upgrades only the workstation, and gives it
+// the new package.
+func deployRelease(t *testing.T, released string) *cluster {
 	n := machines.New(t, "workstation", "n1", "n2", "n3")
+	n.On("workstation").Run("cp /usr/bin/raftboard raftboard.new; install " + released + " /usr/bin/raftboard")
 	for _, node := range nodes {
 		n.On(node).Run("install " + released + " /usr/bin/raftboard")
 	}
 	n.DeployWithOwnAuthority()
 	c := fillWithOwnAuthority(t, n, "docs/upgrade.md")
+	c.Run("install raftboard.new /usr/bin/raftboard")
 	// The machines have the rest of the real package already.
 	c.WriteFile("deb/DEBIAN/control", "Package: raftboard\nVersion: 2\nArchitecture: all\nMaintainer: test\nDescription: the new binary\n")
 	c.Run("install -D /usr/bin/raftboard deb/usr/bin/raftboard; dpkg-deb -Znone --build deb raftboard.deb")
+	return c
+}
+
+func upgradeByStopping(t *testing.T, released string) *cluster {
+	c := deployRelease(t, released)
+	c.follow("From a release before 0.6.0")
+	c.Eventually("raftboard status | grep 'healthy.*3/3 voters'")
+	c.wantData(nodes...)
+	return c
+}
+
+func upgradeAndReturn(t *testing.T, released string) *cluster {
+	c := deployRelease(t, released)
 	want := func(binary, level string) {
 		c.Run("for node in n1 n2 n3; do ssh $node 'cmp - /proc/$(</var/lib/standins/pid)/exe' <" + binary + "; done")
 		c.wantText(c.Eventually("raftboard status"), "FEATURE LEVEL "+level)
