@@ -83,7 +83,7 @@ func TestAScheduledBackupHoldsEveryAcknowledgedWriteOrFails(t *testing.T) {
 		if rev, status := newestRev(t, c, cutOff), clusterStatus(t, c, leader); rev != after || warnsOfBackups(status) {
 			t.Errorf("after the outage the backup is at rev %d, want %d; the warnings are %q", rev, after, status.Warnings)
 		}
-		if files, err := os.ReadDir(shared); len(files) != 6 {
+		if files, err := filepath.Glob(filepath.Join(shared, "raftboard-*")); len(files) != 6 {
 			t.Errorf("three nodes keep %v (%v), want two files each", files, err)
 		}
 
@@ -134,7 +134,7 @@ func TestNoScheduledBackupHoldsAPrivateKey(t *testing.T) {
 		e := foundEnrolled(t, 2, func(cfg *transport.Config) { backupsEvery(time.Second, shared)(0, cfg) })
 		time.Sleep(3 * time.Second)
 		e.Kill(0, 1)
-		files, err := filepath.Glob(filepath.Join(shared, "*"))
+		files, err := filepath.Glob(filepath.Join(shared, "raftboard-*"))
 		if len(files) != 4 {
 			t.Fatalf("two nodes keep %v (%v), want two files each", files, err)
 		}
