@@ -263,6 +263,9 @@ func (s *script) command(toks []string) (r *boardpb.Result, logged bool, err err
 	if err := c.done(); err != nil {
 		return nil, false, err
 	}
+	if o := cmd.GetLevel(); o != nil && name == "system" && o.Level < s.main.View().Cluster().Level {
+		return nil, false, fmt.Errorf(`the cluster is above that level; begin the script with "from level %d"`, o.Level)
+	}
 	if cmd.GetLead() != nil {
 		s.term++
 	}

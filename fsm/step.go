@@ -379,7 +379,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 // conclude does what follows from an operation's answer. full says that the answer has no room for a next item.
 func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, full bool) *boardpb.Result {
 	if x.HasTriggers() && board.Took(c, r) {
-		r = cmp.Or(trigger.Fire(x), r)
+		r = cmp.Or(trigger.Fire(x), trigger.RoomForGrant(x, r), r)
 	}
 	if !board.Took(c, r) {
 		if !planted.Bug("M36") || r.GetFailedOp() == 0 { // the bug: what came before the refused operation stays

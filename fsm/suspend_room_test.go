@@ -213,3 +213,41 @@ func TestItemsThatTriggersOweStayWithinTheReserve(t *testing.T) {
 	wantOverMemoryBudget(t, got)
 	c.finishItem("claims/other") // the stages that make room go on
 }
+
+func TestAFailingBacklogUnderATriggerStaysWithinTheReserve(t *testing.T) {
+	t.Parallel()
+	c := &crowdOfWaits{queueRig: newRoomyQueue(t)}
+	c.must("op cluster_set {memory_budget_bytes: %d}", crowdBudget)
+	c.must("enqueue claims/other 1")
+	c.must(`op trigger_add {name: "alert" on: "claims/pre-*" post: "claims/alert-" event: TRIGGER_EVENT_PARKED}`)
+	for c.send("enqueue claims/pre-%d text(20000)", c.items).Outcome == boardpb.Outcome_OUTCOME_OK {
+		c.items++
+	}
+	got := c.must("claim_next claims/pre-*")
+	for got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		c.must("fail %s gen=%d park", got.Key, got.Generation)
+		c.finishFollowUps()
+		got = c.send("claim_next claims/pre-*")
+	}
+	wantOverMemoryBudget(t, got)
+	wantOverMemoryBudget(t, c.send("claim %s", got.Key))
+	c.finishItem("claims/other")
+	c.must("purge claims/pre-* parked")
+	c.settle()
+	c.must("claim_next claims/pre-*")
+}
+
+// BenchmarkWaitsForOnePattern posts and finishes items for which 100 jobs wait.
+func BenchmarkWaitsForOnePattern(b *testing.B) {
+	r := newRoomyQueue(b)
+	r.must("enqueue claims/pre-first 1")
+	for i := range 100 {
+		r.must("enqueue claims/job-%d 1", i)
+		r.must("claim claims/job-%d", i)
+		r.must(`op wait_for {key: "claims/job-%d" generation: 1 name: "all" items: "claims/pre-*"}`, i)
+	}
+	for i := 0; b.Loop(); i++ {
+		r.must("enqueue claims/pre-%d 1", i)
+		r.finishItem(fmt.Sprint("claims/pre-", i))
+	}
+}

@@ -50,7 +50,7 @@ func explainWaits(r *boardpb.Result) string {
 		"so let them wait for one item that comes after the pattern instead", r.Key)
 }
 
-// RoomForFiring returns the refusal of a completion whose firing does not fit, or nil.
+// RoomForFiring returns the refusal of a command whose firing does not fit, or nil.
 func RoomForFiring(x *state.Txn, f *boardpb.Firing) *boardpb.Result {
 	return overBudget(x.Cluster(), f.Key, x.ShortageForFiring(f))
 }

@@ -14,7 +14,7 @@ func anyReportReplacesEstimate(in leveled) bool { return !in.AtLevel(Level7) }
 // waitsGrowUnchecked tells whether the waits of jobs store the records of new and changed items without asking for room.
 func waitsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
 
-// firingsGrowUnchecked tells whether a completion stores its firing without asking for room.
+// firingsGrowUnchecked tells whether items are granted and completed although their firings have no room.
 func firingsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
 
 // ItemsInheritByKey tells whether a new item is taken for an earlier one under its key, and so gets that one's children,

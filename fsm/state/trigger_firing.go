@@ -181,8 +181,8 @@ func (s *State) firingsMemory() (memory uint64) {
 	return memory
 }
 
-// ShortageForFiring is nil if the reserve of the memory budget has room for the firing of a completion. A firing holds a copy of the
-// result and of each trigger, so a backlog that is worked off on a full board could take many times the budget. Stored firings
+// ShortageForFiring is nil if the reserve of the memory budget has room for the firing of an item's end. A firing holds a copy of a
+// value and of each trigger, so a backlog that is worked off on a full board could take many times the budget. Stored firings
 // count against the reserve only here: the results that fire no trigger must still fit, because they let a pipeline drain.
 func (x *Txn) ShortageForFiring(f *boardpb.Firing) *BudgetError {
 	return x.shortageBesideFirings(uint64(stagedMemory(x, firingTable, firingMemory) + firingMemory(f)))

@@ -59,6 +59,23 @@ func Fire(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
+// RoomForGrant refuses a claim whose answer r has granted an item, if parking that item would store a firing for which there is
+// no room. Otherwise it returns nil. Such a firing holds a copy of the input, and nothing can refuse a failure or an expiry, so
+// only the claim can keep a failing backlog within the memory budget. The caller must discard the Txn after a refusal.
+func RoomForGrant(x *state.Txn, r *boardpb.Result) *boardpb.Result {
+	c := x.Command()
+	if c.GetClaim() == nil && c.GetClaimNext() == nil || x.FiringsLeaveRoomFor(0) {
+		return nil
+	}
+	for _, one := range append([]*boardpb.Result{r}, r.Results...) {
+		isGranted := x.Lease(one.Key).GetGeneration() != x.LeaseBefore(one.Key).GetGeneration()
+		if triggers := x.TriggersOn(onParked, one.Key); isGranted && len(triggers) > 0 {
+			return board.RoomForFiring(x, &boardpb.Firing{Key: one.Key, Triggers: triggers})
+		}
+	}
+	return nil
+}
+
 // PutOff answers "busy" to a write that matches a trigger while items of earlier writes are still owed. Otherwise it returns
 // nil. Claims wait until no item is owed, so a steady stream of such writes could keep every worker idle. Several writes could
 // also be promised the same free room for their items.

@@ -16,6 +16,8 @@ import (
 // Each wait keeps a record of each item, so these numbers ask for five million records.
 const waitingJobs, awaitedItems = 1000, 5000
 
+const itemsAtOnce = 90
+
 func TestManyWaitsForOnePatternStayUnderTheCap(t *testing.T) {
 	c := startForJobs(t, program(t), 1, 512<<20)
 	check(t, c.postSmall("claims/pre/first"))
@@ -36,7 +38,15 @@ func TestManyWaitsForOnePatternStayUnderTheCap(t *testing.T) {
 	})
 	c.await("the jobs did not begin to wait", func() bool { return c.counts("claims/job/*").GetBlocked() == waitingJobs })
 
-	for i := range awaitedItems {
+	// One post takes most of the budget, and the cancel behind it must wait until all its records are stored.
+	var keys []string
+	for i := range itemsAtOnce {
+		keys = append(keys, fmt.Sprint("claims/pre/", i))
+	}
+	check(t, c.postSmall(keys...))
+	posted.Add(itemsAtOnce)
+	c.wantQuickCancel("claims/pre/first")
+	for i := itemsAtOnce; i < awaitedItems; i++ {
 		if err := c.postSmall(fmt.Sprint("claims/pre/", i)); !isOverBudget(err, boardpb.FieldMemoryBudget) {
 			check(t, err)
 			posted.Add(1)
@@ -44,7 +54,7 @@ func TestManyWaitsForOnePatternStayUnderTheCap(t *testing.T) {
 	}
 	t.Logf("%d of %d items were posted", posted.Load(), awaitedItems)
 	c.wantWithinReserve()
-	c.wantQuickCancel("claims/pre/first")
+	c.wantQuickCancel("claims/pre/0")
 
 	c.restartAll()
 	c.wantWithinReserve()
@@ -57,9 +67,12 @@ func TestManyWaitsForOnePatternStayUnderTheCap(t *testing.T) {
 	c.wantWithinLimit()
 }
 
-func (c *jobCluster) postSmall(key string) error {
-	_, err := c.board.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Enqueue{
-		Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: key, Value: []byte("1")}}}}})
+func (c *jobCluster) postSmall(keys ...string) error {
+	post := &boardpb.Enqueue{}
+	for _, key := range keys {
+		post.Items = append(post.Items, &boardpb.Item{Key: key, Value: []byte("1")})
+	}
+	_, err := c.board.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}})
 	return err
 }
 
