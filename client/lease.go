@@ -48,8 +48,9 @@ type Lease struct {
 
 	posts posts.Counter
 
-	stepsInPlay atomic.Int64 // the steps that run now, and those that were skipped
-	hasOutputs  atomic.Bool  // the job has uploaded files for its result
+	stepsInPlay atomic.Int64             // the steps that run now, and those that were skipped
+	budgeted    atomic.Pointer[[]string] // the counts that have a budget, once the board was asked
+	hasOutputs  atomic.Bool              // the job has uploaded files for its result
 
 	mu       sync.Mutex
 	stage    leaseStage

@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -42,6 +44,36 @@ func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, am
 	// The command is sent outside the loop, because the loop may have ended.
 	_, err := l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})
 	return err
+}
+
+// refuseBudgetedTotals refuses the totals that a budget needs right, if the job is among steps. There each total would replace the
+// cost of the step before it. The money is spent, so it is added.
+func (l *Lease) refuseBudgetedTotals(totals map[string]float64) (refusal error) {
+	if len(totals) == 0 || l.stepsInPlay.Load() == 0 {
+		return nil
+	}
+	for _, name := range l.budgetedCounts() {
+		if total, given := totals[name]; given {
+			refusal = cmp.Or(l.Add(name, total), badCounts(fmt.Sprintf("use Lease.Add(%q, amount)", name),
+				"%s has a budget, so a job cannot set its total inside a step or after a skipped one; %v was added to it instead", name, total))
+		}
+	}
+	return refusal
+}
+
+// budgetedCounts asks the board once for each attempt. In an outage it knows of none, and a total then gets only a warning.
+func (l *Lease) budgetedCounts() []string {
+	const patience = 2 * time.Second
+	if known := l.budgeted.Load(); known != nil {
+		return *known
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	names, err := l.loop.b.BudgetedCounts(ctx, l.Key())
+	if err == nil {
+		l.budgeted.Store(&names)
+	}
+	return names
 }
 
 // refuseCount returns the refusal of a count, and remembers it so that failureKind reports a later failure as a crash.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -44,6 +45,22 @@ func TestAStoredStepHasItsCostAndAResumeDoesNotPayAgain(t *testing.T) {
 			return "1", nil
 		}, "a", "b", "c"), "jobs/a 1 failed", "jobs/a 2 done"), nil)
 		b.wantSum("jobs/a", 20)
+	})
+}
+
+func TestABudgetedTotalInsideAStepIsChargedAndFailsItsCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		_, err := b.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_QueueSet{
+			QueueSet: &boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(9.0)}}}}})
+		b.wantError(err, nil)
+		var ran []string
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, stepsOf(&ran, func(l *client.Lease, _ string) (string, error) {
+			b.wantError(l.Progress("", map[string]float64{"usd": 1}), client.ErrBadRequest)
+			return "1", nil
+		}, "a", "b", "c"), "jobs/a 1 done"), nil)
+		b.wantSum("jobs/a", 3)
 	})
 }
 

@@ -46,12 +46,16 @@ func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.work
 // [Lease.Add]. The counts are sent until the board has them, however the attempt ends. In a batch, each lease has its own counts.
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
-// report, if any.
+// report, if any. Inside a step or after a skipped one, a count that has a budget is added, and returns ErrBadRequest. To know
+// that, the first such call waits for the board, for two seconds at most.
 func (l *Lease) Progress(text string, counts map[string]float64) error {
 	for name, n := range counts {
 		if err := checkCount(name, n); err != nil {
 			return l.refuseCount(err)
 		}
+	}
+	if err := l.refuseBudgetedTotals(counts); err != nil {
+		return l.refuseCount(err)
 	}
 	log := l.batchLog()
 	for name, n := range counts {

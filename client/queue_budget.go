@@ -8,12 +8,17 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// HasBudget tells whether a budget limits a count, such as "usd", for the jobs of a key.
-func (b *Board) HasBudget(ctx context.Context, key, name string) (bool, error) {
+// BudgetedCounts names the counts, such as "usd", that a budget limits for the jobs of a key.
+func (b *Board) BudgetedCounts(ctx context.Context, key string) (names []string, _ error) {
 	answer, _, err := b.Rules(ctx, key, ReadOptions{})
-	return slices.ContainsFunc(answer.GetRules(), func(row *wirepb.RuleRow) bool {
-		return slices.ContainsFunc(row.Rule.Budgets, func(s *boardpb.Spending) bool { return s.Budget.Name == name })
-	}), err
+	for _, row := range answer.GetRules() {
+		for _, s := range row.Rule.Budgets {
+			if !slices.Contains(names, s.Budget.Name) {
+				names = append(names, s.Budget.Name)
+			}
+		}
+	}
+	return names, err
 }
 
 // LendBudget is for a job that waits for the items of a queue. If a budget holds those back because this job runs, it lets one of them

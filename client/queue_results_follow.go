@@ -115,6 +115,7 @@ func (f *follower) count(ctx context.Context) (Read, error) {
 		return at, err
 	}
 	f.queue = queue
+	_ = f.b.LendBudget(ctx, queue) // the next count tries again
 	if f.opts.Counted != nil {
 		f.opts.Counted(queue)
 	}

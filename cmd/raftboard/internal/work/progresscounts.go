@@ -81,21 +81,15 @@ func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 
 // budgetedAmidSteps returns the totals that cannot stand, because a budget needs them right. Each step would replace the cost of the
 // one before it, and a total after a skipped step may include what an earlier attempt has reported.
-func (a *app) budgetedAmidSteps(ctx context.Context, held *boardpb.LeaseRef, totals []*boardpb.Count) (budgeted []*boardpb.Count) {
+func (a *app) budgetedAmidSteps(ctx context.Context, held *boardpb.LeaseRef, totals []*boardpb.Count) []*boardpb.Count {
 	if len(totals) == 0 || !countFileOf(held).AmidSteps() {
 		return nil
 	}
-	b, err := a.remote.Board(ctx)
-	for _, total := range totals {
-		found := false
-		if err == nil { // in an outage the total stays one, and gets a warning
-			found, err = b.HasBudget(ctx, held.Key, total.Name)
-		}
-		if found {
-			budgeted = append(budgeted, total)
-		}
+	var names []string
+	if b, err := a.remote.Board(ctx); err == nil {
+		names, _ = b.BudgetedCounts(ctx, held.Key) // in an outage the total stays one, and gets a warning
 	}
-	return budgeted
+	return slices.DeleteFunc(slices.Clone(totals), func(total *boardpb.Count) bool { return !slices.Contains(names, total.Name) })
 }
 
 // chargeAndRefuse stores a call's news with the budgeted totals as amounts, since that money has been spent, and then fails the call.
