@@ -40,7 +40,7 @@ func run(t *testing.T, nodes int, test func(*rig)) {
 }
 
 func (r *rig) dial(name string) *client.Client {
-	c, err := client.Dial(client.Config{Endpoints: r.cluster.Addrs(), As: name, Dialer: r.cluster.Dialer(name), Strict: true})
+	c, err := client.Dial(client.Config{Endpoints: r.cluster.Addrs(), As: name, Dialer: r.cluster.Dialer(name)})
 	r.must(nil, err)
 	r.Cleanup(func() { _ = c.Close() })
 	return c
