@@ -1122,12 +1122,25 @@ export type Problem = Result & {
   title: string;
   status: number;
   add_namespace?: Namespace;
+  changed?: number;
+  children?: number;
+  children_left?: number;
+  children_left_keys?: string[];
+  children_unknown?: boolean;
+  dependents?: number;
   detail?: string;
+  done?: number;
+  forbidden?: number;
+  held?: number;
   next_step?: string;
+  outdated?: number;
+  outdated_keys?: string[];
   ref?: string;
+  skipped?: number;
   try?: string;
   try_note?: string;
   type?: string;
+  withdrawn?: number;
 };
 
 export type Process = {

@@ -29,12 +29,10 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     for (const _ of [1, 2]) assert.deepEqual({ ...(await execute(process.execPath, program, { env })) }, { stdout: "HELLO\n", stderr: "" });
   });
 
-  test("an append warns if its namespace ignores unique", async () => {
-    const { board, warnings } = await freshBoard(node);
+  test("an append is refused if its namespace would ignore unique", async () => {
+    const { board } = await freshBoard(node);
     await board.append("findings/a", 1, { unique: true });
-    assert.equal(warnings.length, 0);
-    await board.append("questions", 1, { unique: true });
-    assert.match(warnings.join(), /questions is not in a unique namespace/);
+    await assert.rejects(board.append("questions", 1, { unique: true }), { code: "wrong_mode" });
   });
 
   test("a missing key is undefined, but a missing board and a conflict are errors", async () => {

@@ -159,6 +159,7 @@ var rules = []rule{
 		say: "take other work: {claim-next $siblings}; or try again when the time is up"},
 	{after: "not_ready", when: field("parked"), step: "other_work",
 		say: "take other work; an orchestrator may make it claimable again: {retry $key}"},
+	{after: "not_ready", when: field("left_alone"), step: "look"},
 	{after: "not_ready", when: field("blocked"), step: "other_work", shell: "{why $key} shows what it needs; --wait 5m waits until that is done"},
 	{after: "done", step: "other_work",
 		say: "take other work; an orchestrator may make it claimable again: {retry-done $key}"},

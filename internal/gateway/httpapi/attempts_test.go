@@ -121,3 +121,14 @@ func TestAnAgentThatHasMovedShowsItsNewHost(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaseDoesNotEndWithAReportThatWouldBeDropped(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		complete := c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("complete")
+		for _, bad := range []string{`"counts":{"us d":1}`, `"counts":{"usd":1},"progress":"` + strings.Repeat("x", 513) + `"`} {
+			c.call(400, complete, `{"report":{`+bad+`}}`)
+		}
+		c.call(200, complete, `{"report":{"counts":{"usd":1}}}`)
+	})
+}

@@ -273,3 +273,12 @@ func TestAnAbsentKeyNamesTheRevisionToWaitFrom(t *testing.T) {
 		c.call(200, "GET /keys/draft?after_rev="+rev, "").want(`{"outcome":"ok"}`)
 	})
 }
+
+func TestAUniqueAppendNeedsAUniqueNamespace(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(0, "POST /append/questions?unique", "1").want(`{"code":"wrong_mode","message":"~not in a unique namespace","hint":"~leave out unique"}`)
+		c.call(404, "GET /keys/questions", "")
+		c.call(0, "POST /append/unknown/a?unique", "1").want(`{"code":"undeclared_namespace"}`)
+	})
+}

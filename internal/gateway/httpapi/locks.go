@@ -64,6 +64,9 @@ func lockPaths(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
+	if i := slices.IndexFunc(in.Paths, func(path string) bool { return strings.Contains(path, "*") }); i >= 0 {
+		return nil, badRequest("paths", "lock the directory, which covers all below it", "a path has no wildcards, so %.256q would lock only that very name", in.Paths[i])
+	}
 	h, res, err := q.loops.Lock(q.ctx, q.who(loop), lease.LockRequest{Paths: in.Paths, TTLMs: in.TTL, WaitMs: in.Wait, For: item})
 	if err != nil || h == nil {
 		return written(res, err)
@@ -74,12 +77,8 @@ func lockPaths(q *request, in *struct {
 	return o, nil
 }
 
-// pathWarnings warns of paths with a wildcard and of absolute paths, and names the first of each
-// kind. The board grants them, but they seldom lock what the caller means.
+// pathWarnings names the first absolute path. That is the name of a file outside any repository, but seldom of one within.
 func pathWarnings(paths []string) (warnings []string) {
-	if i := slices.IndexFunc(paths, func(path string) bool { return strings.Contains(path, "*") }); i >= 0 {
-		warnings = append(warnings, fmt.Sprintf("%q locks only that very name, because paths have no wildcards: lock the directory", paths[i]))
-	}
 	if i := slices.IndexFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }); i >= 0 {
 		warnings = append(warnings, fmt.Sprintf("%q is absolute, and others lock the files of a repository by paths from its top: give such a path", paths[i]))
 	}

@@ -221,7 +221,8 @@ func TestMalformedLocksNameTheField(t *testing.T) {
 func TestAGrantWarnsOfPathsThatProtectNothing(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
-		c.call(200, "POST /locks", `{"paths":["src","docs/*.md","/home/ann/a.go"]}`).want(`{"warnings":["~no wildcards","~is absolute"]}`)
+		c.call(400, "POST /locks", `{"paths":["src","docs/*.md"]}`).want(`{"message":"~no wildcards"}`)
+		c.call(200, "POST /locks", `{"paths":["src","/home/ann/a.go"]}`).want(`{"warnings":["~is absolute"]}`)
 	})
 }
 

@@ -62,7 +62,6 @@ func TestAWriterIsWarnedOfAnInvalidatedSourceAndOfAnIgnoredUnique(t *testing.T) 
 		for call, want := range map[string]string{
 			"POST /append/facts/b?cite=facts/a@1": "facts/b@1 rests on invalidated facts/a@1",
 			"PUT /keys/draft?cite=facts/a":        "draft@1 rests on invalidated facts/a@1",
-			"POST /append/questions?unique=true":  "questions is not in a unique namespace",
 		} {
 			if warning := c.call(200, call, "2").text("warning"); !strings.HasPrefix(warning, want) {
 				t.Errorf("%s warns %q, want %q", call, warning, want)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
@@ -108,7 +109,7 @@ func reportBatch(q *request, in *struct {
 
 // lastReport is embedded in the input of each route that ends a lease.
 type lastReport struct {
-	Report *report `json:"report" doc:"The attempt's last news, stored in the same commit. What the board would refuse of it is left out."`
+	Report *report `json:"report" doc:"The attempt's last news, stored in the same commit."`
 }
 
 // attachReports adds the reports to the command that will end their leases. Each handle has one
@@ -118,6 +119,10 @@ func (q *request) attachReports(handles []lease.Handle, given []*report) error {
 	for i, in := range given {
 		if in == nil {
 			continue
+		}
+		// The board would end the lease and drop the whole report, whose counts a budget may need.
+		if err := checkLastReport(in); err != nil {
+			return err
 		}
 		one, err := q.parseReport("report.", handles[i], in)
 		if err != nil {
@@ -131,5 +136,18 @@ func (q *request) attachReports(handles []lease.Handle, given []*report) error {
 	}
 	last, err := lease.LastReports(q.r.Context(), q.board, reports)
 	q.ctx = caller.WithReport(q.ctx, last)
+	return err
+}
+
+func checkLastReport(in *report) error {
+	switch {
+	case in.Progress != nil && (len(*in.Progress) > boardpb.MaxProgressBytes || strings.ContainsRune(*in.Progress, 0)):
+		return badRequest("report.progress", "shorten it", "a progress has at most %d bytes, and no NUL", boardpb.MaxProgressBytes)
+	case len(in.Output) > boardpb.MaxLogPieces:
+		return badRequest("report.output", "join some of them", "a report has at most %d pieces", boardpb.MaxLogPieces)
+	case in.Quiet < 0:
+		return badRequest("report.quiet_ms", "leave it out", "quiet_ms is below 0")
+	}
+	_, err := parseCounts(in.Counts, in.Rising)
 	return err
 }

@@ -90,6 +90,9 @@ func (q *request) prepare() error {
 		return nil
 	}
 	q.caller = caller.From(q.ctx)
+	if err := q.refuseNameHeader(); err != nil {
+		return err
+	}
 	callID, err := q.singleHeader(headerCallID)
 	if err != nil {
 		return err
@@ -201,7 +204,8 @@ func (q *request) sendProblem(err error) {
 	if e, ok := errors.AsType[statusError](err); ok {
 		status = e.status
 	}
-	problem.WriteWith(q.w, q.call(), status, res, q.correction(res))
+	partial, _ := errors.AsType[partialError](err)
+	problem.WriteWith(q.w, q.call(), status, res, append(q.correction(res), partial.changes...))
 }
 
 // call describes the request to the rules that choose a next step.

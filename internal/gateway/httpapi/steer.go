@@ -141,6 +141,10 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		changedSome := total.Changed+total.Dependents+total.Children+total.Withdrawn > 0
 		return nil, partlyDone(err, !in.DryRun && (replayed || changedSome))
 	}
+	replayed = replayed || q.replay.Happened()
+	if err := refuseIfPartial(q, total, replayed); err != nil && !in.DryRun {
+		return nil, err
+	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
@@ -149,7 +153,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		o.Add("hint", `the outdated items keep the old result; to redo them, or withdraw those that a trigger posted, send the same keys with "dependents":true and no status; `+
 			`a job that has waited for the result keeps it until you send its own key with "forget_steps":true`)
 	}
-	o.AddSet("replayed", replayed || q.replay.Happened())
+	o.AddSet("replayed", replayed)
 	return o, nil
 }
 

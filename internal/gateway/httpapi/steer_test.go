@@ -122,8 +122,9 @@ func TestEditChangesOnlyWhatItNames(t *testing.T) {
 		if grant := c.call(200, "POST /claims", `{"key":"claims/last"}`); !strings.Contains(grant.body, `"input":null`) {
 			t.Errorf("the input was not replaced: %s", grant.body)
 		}
-		c.call(200, "POST /items/edit", `{"pattern":"claims/*","delay_ms":60000}`).want(`{"changed":1,"held":1}`)
-		c.call(200, "POST /items/edit", `{"pattern":"claims/*","status":"delayed","priority":1}`, "Raftboard-As: bob:worker").want(`{"changed":0,"forbidden":1}`)
+		c.call(200, "POST /items/edit", `{"pattern":"claims/*","delay_ms":60000,"dry_run":true}`).want(`{"changed":1,"held":1}`)
+		c.call(409, "POST /items/edit", `{"pattern":"claims/*","delay_ms":60000}`).want(`{"field":"left_alone","changed":1,"held":1,"hint":"~are held"}`)
+		c.call(409, "POST /items/edit", `{"pattern":"claims/*","status":"delayed","priority":1}`, "Raftboard-As: bob:worker").want(`{"changed":0,"forbidden":1}`)
 	})
 }
 

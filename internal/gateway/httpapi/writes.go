@@ -7,9 +7,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/keys/keyset"
+	"raftboard/internal/network/inprocess"
 )
 
 // underLease is embedded in the input of a write that a holder can make under its lease.
@@ -157,7 +160,7 @@ func setKey(q *request, in *setKeyInput) (jsonform.Object, error) {
 
 type appendItemInput struct {
 	valueInput
-	Unique bool `query:"unique" doc:"In a unique namespace, add nothing if an equal item is there."`
+	Unique bool `query:"unique" doc:"Add nothing if an equal item is there. Only a unique namespace takes this."`
 }
 
 func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
@@ -165,9 +168,41 @@ func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
+	if in.Unique {
+		if err := q.requireUnique(in.Key); err != nil {
+			return nil, err
+		}
+	}
 	op := &boardpb.Append{Key: set.Key, Value: set.Value, Summary: set.Summary, Source: set.Source, Cites: set.Cites,
 		Generation: set.Generation, ForClaim: set.ForClaim, Fence: set.Fence, Unique: in.Unique, Attachments: set.Attachments}
 	return written(q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Append{Append: op}}))
+}
+
+// requireUnique refuses a key whose values the board does not compare, and would append even if they are there.
+func (q *request) requireUnique(key string) error {
+	var space *boardpb.Namespace
+	// This node's own copy of the settings spares most appends a round trip, but only the leader's can refuse one.
+	for _, consistency := range []client.ReadOptions{{Consistency: client.Stale}, {}} {
+		board, _, err := q.board.Describe(inprocess.Patient(q.r.Context()), consistency)
+		if err != nil && consistency.Consistency != client.Stale {
+			return err
+		}
+		space = nil
+		for _, ns := range board.GetHead().GetSettings().GetNamespaces() {
+			if keyset.Match(ns.Pattern, key) {
+				space = ns
+			}
+		}
+		if space.GetUnique() {
+			return nil
+		}
+	}
+	if space.GetMode() != boardpb.Mode_MODE_APPEND { // the board's own refusal says more
+		return nil
+	}
+	return refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_MODE, Key: key, Field: "unique",
+		Message: key + " is not in a unique namespace, so the board would not look for an equal value; nothing was added",
+		Hint:    `leave out unique, use a key such as findings/NAME, or give the namespace "unique":true`})
 }
 
 type deleteKeyInput struct {

@@ -65,7 +65,7 @@ func TestAModelSteersItemsAndIsToldWhatStayed(t *testing.T) {
 		bob.call("ok", `\nNews: Your result was sent back: claims/000 by ann\.[^\n]*$`, `bb_list`)
 		bob.call("ok", `sent back by ann.*OBEY`, `bb_claim {"next":"claims/*"}`)
 		ann.call("wrong_state", `bb_send`, `bb_steer {"action":"edit","keys":["claims/000"],"text":"new"}`)
-		ann.call("ok", `^set priority of 1 item\nIt left 1 held item.*other keys are no items`,
+		ann.call("not_ready", `^not_ready: set priority of 1 item\nIt left 1 held item.*other keys are no items`,
 			`bb_steer {"action":"edit","keys":["claims/000","claims/001","claims/typo"],"priority":1}`)
 		ann.call("bad_request", `cycle`, `bb_steer {"action":"edit","keys":["claims/001"],"needs":["claims/003"]}`)
 		ann.call("ok", `^set text of 1 item$`, `bb_steer {"action":"edit","keys":["claims/003"],"text":"new","needs":[],"after":[],"priority":0,"for":""}`)
@@ -124,5 +124,17 @@ func TestALeadWaitsUntilItsItemsHaveEnded(t *testing.T) {
 		if ann.call("ok", `job/a parked`, `bb_claims {"wait":45}`); time.Since(start) > 10*time.Second {
 			t.Errorf("the wait missed that the last attempt ran out, and took %v", time.Since(start))
 		}
+	})
+}
+
+func TestAPostIsRefusedIfAnExistingItemWouldNotGetItsOptions(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, ann, _ *model) {
+		const post = `bb_post {"items":[{"key":"claims/a","text":"x"},{"key":"claims/b","text":"x"%s}]}`
+		ann.call("ok", `posted 2`, post, "")
+		for _, option := range []string{`,"needs":["claims/a"]`, `,"after":["claims/a"]`, `,"priority":0`, `,"for":"bob"`} {
+			ann.call("version_conflict", `claims/b exists with (an)?other.*nothing was posted.*bb_steer`, post, option)
+		}
+		ann.call("ok", `2 existed already`, post, `,"priority":5`)
 	})
 }

@@ -25,7 +25,7 @@ const (
 	// One commit takes at most itemsPerCommit items. A list of at most surelyOneCommit bytes is also
 	// within a commit's limits on size and on needs.
 	itemsPerCommit, surelyOneCommit = 256, 16 << 10
-	lastPriority                    = 9
+	defaultPriority, lastPriority   = 5, 9
 )
 
 const itemList = `{"type":"array","items":{"type":"object","properties":{"key":{"type":"string","description":"such as claims/a"},` +
@@ -134,8 +134,8 @@ func (a *Agent) warnOfAbsentAssignees(ctx context.Context, names []string) (out 
 	return out
 }
 
-// checkItems runs tryItems, and refuses an item whose key exists with another text. It returns the keys of the
-// items that exist with the same text, each with its status.
+// checkItems runs tryItems, and refuses an item whose key exists with another text or other options. It returns the keys of the
+// other items that exist, each with its status.
 func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing []string, err error) {
 	if err := a.tryItems(inprocess.Patient(ctx), items); err != nil {
 		return nil, err
@@ -150,13 +150,42 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 		if old == nil {
 			continue
 		}
-		if !old.InputGone && textOf(old.Input) != textOf(item.Value) {
+		other, err := a.differenceFrom(ctx, old, item)
+		if err != nil {
+			return nil, err
+		}
+		if other != "" {
 			return nil, &client.ItemError{Index: i, Err: &client.Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
-				Field: "posted", Key: item.Key, Message: fmt.Sprintf("%s exists with another text, and is %s", item.Key, old.Status.Word())}}}
+				Field: "posted", Key: item.Key, Message: fmt.Sprintf("%s exists with %s, and is %s", item.Key, other, old.Status.Word())}}}
 		}
 		existing = append(existing, item.Key+" ("+old.Status.Word()+")")
 	}
 	return existing, err
+}
+
+// differenceFrom names what a call asks of an item that the existing one lacks, or returns "". A post would leave that as it is.
+func (a *Agent) differenceFrom(ctx context.Context, old *wirepb.ItemResult, item *boardpb.Item) (string, error) {
+	if !old.InputGone && textOf(old.Input) != textOf(item.Value) {
+		return "another text", nil
+	}
+	if hasOptions := len(item.Needs)+len(item.After) > 0 || item.Priority != nil || item.Assignee != ""; !hasOptions {
+		return "", nil
+	}
+	row, err := a.item(inprocess.Patient(ctx), item.Key)
+	lacks := func(has, wanted []string) bool {
+		return slices.ContainsFunc(wanted, func(key string) bool { return !slices.Contains(has, key) })
+	}
+	switch l := row.GetLease(); {
+	case l == nil: // it has been removed since, or the read has failed
+		return "", err
+	case lacks(l.Needs, item.Needs) || lacks(l.After, item.After):
+		return "other prerequisites", nil
+	case item.Priority != nil && *item.Priority != *cmp.Or(l.Priority, new(uint32(defaultPriority))):
+		return "another priority", nil
+	case item.Assignee != "" && item.Assignee != l.Assignee:
+		return "another assignee", nil
+	}
+	return "", nil
 }
 
 // tryItems finds out, before anything is posted, whether the board would refuse an item of a long

@@ -142,8 +142,12 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 	if in.Action == "retry" && in.Status == "delayed" {
 		out = append(out, a.describePausingSlots(ctx, in.Keys[0])...)
 	}
-	if n.Changed+n.Dependents+n.Withdrawn == 0 && n.Forbidden > 0 {
+	// A call that has left out some of its items is no success, whatever it has done with the others.
+	switch {
+	case n.Forbidden > 0:
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
+	case n.Skipped > 0, in.Action == "edit" && n.Held > 0:
+		return &client.Observation{Outcome: "not_ready", Text: "not_ready: " + out.String()}, nil
 	}
 	return ok("%s", out)
 }

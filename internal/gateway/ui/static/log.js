@@ -76,6 +76,7 @@ const gaps = (log, attempt, board) =>
       html`This board takes no output. An operator turns that on with <code>raftboard board settings keep_logs=1 -b ${board}</code>`,
     log.forgotten > 0 && "The page keeps only the end of a long log.",
     attempt.log_gone && !attempt.shares_key && "If this attempt had a log, the board has dropped it to make room.",
+    attempt.log_withheld && "Its log is withheld, because its job may also have run items that your token does not cover.",
     attempt.rejected && "A hook has rejected a part of this log.",
     attempt.stdout_is_result && "Its standard output became the result.",
     attempt.shares_key &&

@@ -1,5 +1,5 @@
 // The dialogs that cancel, retry and edit one item, or all that a filter matches.
-import { post, reader } from "../api.js";
+import { asProblem, post, reader } from "../api.js";
 import { number, plural } from "../format.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
@@ -25,6 +25,13 @@ const leftAlone = ({ route }, { forbidden, skipped, held }) =>
     skipped && `${plural(skipped, "item")} whose input or prerequisite is gone, or that would wait for themselves.`,
     route === "edit" && held && `${plural(held, "held item")}. Release those first.`,
   ].filter(Boolean);
+
+/** The node refuses an action that has left items alone, but says what it has changed. @param {unknown} error */
+function countsOfPartial(error) {
+  const { body } = asProblem(error);
+  if (body.field !== "left_alone") throw error;
+  return /** @type {Steered} */ (body);
+}
 
 /** @param {string} heading @param {unknown[]} lines */
 const notice = (heading, lines) =>
@@ -65,7 +72,7 @@ async function steeringDialog(steering, target, session) {
   // the item's status. An edit by key needs none, because it takes an item of any status.
   const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
   /** @type {(fields?: object) => Promise<Steered>} */
-  const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields });
+  const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields }).catch(countsOfPartial);
   const count = () => send({ ...steering.trial, dry_run: true });
 
   /**
