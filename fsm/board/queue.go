@@ -34,11 +34,6 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	return nothing(x, p, spaces, 0)
 }
 
-// FreeCandidate is FreeCandidateFor for a caller to whom no item is assigned.
-func FreeCandidate(x *state.Txn, o *boardpb.ClaimNext) (freed bool) {
-	return FreeCandidateFor(x, o, "")
-}
-
 // FreeCandidateFor helps a claim_next that would find nothing because more leases and delays are due than
 // one entry ends. It ends those of the pattern until the principal can claim one item, and tells whether it can.
 func FreeCandidateFor(x *state.Txn, o *boardpb.ClaimNext, principal string) (freed bool) {

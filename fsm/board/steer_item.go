@@ -67,13 +67,8 @@ func Because(ours, said string) string {
 	return ours
 }
 
-// ReplaceInput stores a new input for an item that nobody holds. It returns a copy of the item's record that points to the new
-// input, for the caller to store.
-func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease, *boardpb.Result) {
-	return EditInput(x, l, value, nil)
-}
-
-// EditInput is ReplaceInput for the value, the files or both. If value or files is nil, that part stays as it is.
+// EditInput stores a new input for an item that nobody holds. If value or files is nil, that part stays as it is. It returns a
+// copy of the item's record that points to the new input, for the caller to store.
 func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.AttachmentList) (*boardpb.Lease, *boardpb.Result) {
 	if r := mayPost(x, l.Key); r != nil {
 		return nil, r
@@ -85,7 +80,7 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 	return storeInput(x, l, w)
 }
 
-// storeInput stores w as the new input of an item that nobody holds, and returns a copy of the record as ReplaceInput does.
+// storeInput stores w as the new input of an item that nobody holds, and returns a copy of the record as EditInput does.
 func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *boardpb.Result) {
 	poster := Poster(x, l)
 	replaced := inputOf(x, l)

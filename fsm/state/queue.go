@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -59,11 +58,6 @@ func Priority(l *boardpb.Lease) uint32 {
 		return DefaultPriority
 	}
 	return *l.Priority
-}
-
-// CompareQueued orders ready items as claims take them.
-func CompareQueued(a, b *boardpb.Lease) int {
-	return cmp.Or(cmp.Compare(Priority(a), Priority(b)), cmp.Compare(a.GetQueuePos(), b.GetQueuePos()))
 }
 
 // indexItem enters a lease record into the indexes that have to be rebuilt when the board's namespaces change.

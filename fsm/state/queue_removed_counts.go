@@ -67,9 +67,6 @@ func (x *Txn) stageRemovedCounts(v *boardpb.Removed) {
 	removedTable.put(x, removedKey, v, drop)
 }
 
-// CountRemoved counts an item that this Txn has removed.
-func (x *Txn) CountRemoved(key string) { x.countRemoved(removedKeyGroup(key)) }
-
 func removedKeyGroup(key string) *boardpb.RemovedGroup {
 	return &boardpb.RemovedGroup{Segments: uint32(strings.Count(key, "/") + 1), Prefix: strings.Clone(key), Whole: true, Count: 1}
 }

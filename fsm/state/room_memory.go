@@ -206,11 +206,6 @@ func EmptyBoardMemory(settings *boardpb.BoardSettings) uint64 {
 	return uint64(boardMemory + namespaceMemory*len(settings.GetNamespaces()))
 }
 
-// MemoryBeside is what the cluster counts without one board, and without the parts of a restore.
-func (s *State) MemoryBeside(name string) uint64 {
-	return s.memory - s.BoardMemory(name) - s.BoardMemory(ClusterBoard) + s.boards[ClusterBoard].storeMemory()
-}
-
 // MemoryCeiling is the budget with its reserve.
 func (s *State) MemoryCeiling() uint64 {
 	b := BudgetOf(s.cluster)

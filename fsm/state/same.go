@@ -17,13 +17,8 @@ type sameIndex struct {
 	size     int
 }
 
-// SameItem returns the newest current item of an append key with that value, or nil. What was
+// SameItemWith returns the newest current item of an append key with that value and these files, or nil. What was
 // invalidated does not count.
-func (x *Txn) SameItem(key string, value []byte) *boardpb.Entry {
-	return x.SameItemWith(key, value, nil)
-}
-
-// SameItemWith is SameItem for an item with these files.
 func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment) *boardpb.Entry {
 	b := x.b
 	current := currentOf(b.space(key), x.Key(key))

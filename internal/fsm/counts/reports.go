@@ -3,8 +3,6 @@ package counts
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -36,18 +34,4 @@ func AnyRising(report *boardpb.Report) bool {
 	return slices.ContainsFunc(report.GetAttempts(), func(a *boardpb.AttemptReport) bool {
 		return slices.ContainsFunc(a.GetCounts(), (*boardpb.Count).GetRising)
 	})
-}
-
-// BelowLevel6 returns a copy of a command whose rising counts are plain totals, or nil if it has no rising counts.
-func BelowLevel6(cmd *boardpb.Command) *boardpb.Command {
-	if !AnyRising(cmd.GetReport()) && !AnyRising(cmd.GetWithReport()) {
-		return nil
-	}
-	plain := proto.CloneOf(cmd)
-	for _, a := range slices.Concat(plain.GetReport().GetAttempts(), plain.GetWithReport().GetAttempts()) {
-		for _, c := range a.Counts {
-			c.Rising = false
-		}
-	}
-	return plain
 }
