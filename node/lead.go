@@ -130,7 +130,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 	_, deadline := v.Deadline()
 	now, writes := n.clock.source.Mono(), n.writes.Load()
 	compare := writes != k.writes && now-k.at >= compareEach
-	// Below feature level 3, a wait can stay overdue. A tick that changed nothing is not repeated at once.
+	// Until an old cluster has risen to level 3, a wait can stay overdue. A tick that changed nothing is not repeated at once.
 	var records [16]byte
 	if v.Overdue() {
 		records = v.RecordsDigest()

@@ -15,7 +15,11 @@ func (s *Server) assembleAttachments() error {
 	if err != nil {
 		return err
 	}
-	s.monitor.Attachments = attachments.New(s.ctx, attachments.Config{Store: store, Configured: s.cfg.Attachments != "", Fingerprint: s.fingerprint,
+	fingerprint := s.fingerprint
+	if store.IsDirectory() && goesAlong(store.Location, s.cfg.DataDir) {
+		fingerprint = ""
+	}
+	s.monitor.Attachments = attachments.New(s.ctx, attachments.Config{Store: store, Configured: s.cfg.Attachments != "", Fingerprint: fingerprint,
 		Member: s.member, Board: s.service, AskStates: s.monitor.AskStates, Logger: s.cfg.Logger.Named("attachments")})
 	s.service.Files = s.monitor.Attachments
 	return nil

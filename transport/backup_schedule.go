@@ -62,20 +62,11 @@ func (c *Config) prepareBackups(member bool, fingerprint string) (*backups.Sched
 		return nil, &ConfigError{Setting: "backup-dir", Problem: "backups cannot be written: " + err.Error(),
 			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
 	}
-	if isInside(dir, c.DataDir) {
+	if goesAlong(dir, c.DataDir) {
 		fingerprint = ""
 	}
 	return &backups.Schedule{Fingerprint: fingerprint, Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
 		Compress: c.Backups.Compress, BesideData: platform.SameVolume(dir, c.DataDir)}, nil
-}
-
-// isInside tells whether the files in dir go along when the directory parent is copied. Those behind a link do not.
-func isInside(dir, parent string) bool {
-	parent, absErr := filepath.Abs(parent)
-	realParent, parentErr := filepath.EvalSymlinks(parent)
-	realDir, dirErr := filepath.EvalSymlinks(dir)
-	relative, relErr := filepath.Rel(realParent, realDir)
-	return errors.Join(absErr, parentErr, dirErr, relErr) == nil && filepath.IsLocal(relative) && platform.SameVolume(dir, parent)
 }
 
 // takeBackups runs the schedule until the server stops.

@@ -113,7 +113,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	view := now.Node.View()
 	o.gauge("raftboard_memory_used_bytes", "What all boards count against the memory budget.", float64(view.MemoryUsed()))
 	if view.Cluster().Level >= fsmstate.Level3 {
-		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused; from feature level 3 on.",
+		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused.",
 			float64(fsmstate.BudgetOf(view.Cluster()).Bytes))
 	}
 	o.gauge("raftboard_disk_used_bytes", "What all boards count against the disk budget.", float64(view.DiskUsed()))

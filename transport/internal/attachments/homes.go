@@ -15,7 +15,7 @@ func (s *Service) homeName(node string) string { return path.Join(s.clusterID(),
 
 // isAtHome tells whether this node runs on the data directory that the store has on record. If it has none, it records this one.
 func (s *Service) isAtHome(ctx context.Context) (bool, error) {
-	if !s.Configured { // the default store is copied with its data directory
+	if s.Fingerprint == "" {
 		return true, nil
 	}
 	name := s.homeName(s.Member.Self.Id)

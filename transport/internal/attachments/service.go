@@ -36,7 +36,7 @@ type boardService interface {
 type Config struct {
 	Store       *blob.Store
 	Configured  bool   // false: the store is the default one, in the data directory
-	Fingerprint string // of the data directory
+	Fingerprint string // of the data directory; "" if the store is copied with it
 	Member      *member.Local
 	Board       boardService
 	AskStates   func(ctx context.Context, ids []string) []*wirepb.NodeState

@@ -42,7 +42,7 @@ raftboard node settings grace=10s memory_budget=auto`,
 			if err != nil {
 				return err
 			}
-			if change.disk != nil { // first, because an older cluster refuses it
+			if change.disk != nil {
 				if _, err := cli.Settled(c.SetDiskBudget(ctx, *change.disk)); err != nil {
 					return err
 				}
