@@ -98,6 +98,11 @@ def test_a_program_that_freezes_its_heap_resumes(board, request, way):
     assert ways[way]() == {"notes": [NOTE]}
 
 
+def test_the_input_of_a_wrapped_graph_may_hold_its_classes(board):
+    graph = one_node(Notes, lambda _: {}).compile(saver := RaftboardSaver(board, prefix=PREFIX))
+    assert saver.run("t", graph.with_listeners(), {"notes": [NOTE]}) == {"notes": [NOTE]}
+
+
 def test_subgraphs_and_entrypoints_have_schemas_too(board):
     saver = RaftboardSaver(board, prefix=PREFIX)
     graph = chain(one_node(Notes, lambda _: {"notes": [NOTE]}).compile()).compile(saver)
@@ -132,6 +137,17 @@ def test_a_state_that_would_resume_changed_parks_the_item(board, value, words):
     graph = one_node(Holder, lambda _: {"held": value}).compile(saver := RaftboardSaver(board))
     reason = parked_reason(board, lambda _: saver.run("t", graph, {}))
     assert words in reason and "JSON" in reason and "hunter2" not in f"{reason} {stored(board)}"
+
+
+class Pages(BaseModel):
+    numbers: list[int]
+
+
+@pytest.mark.filterwarnings("ignore:Pydantic serializer warnings")
+def test_a_tuple_that_would_resume_as_a_list_is_refused(board):
+    saver = RaftboardSaver(board, prefix=PREFIX, types=[Pages])
+    with pytest.raises(TypeError, match="from tuple into list: use a list"):
+        put(saver, {"pages": Pages.model_construct(numbers=(1, 2))})
 
 
 def test_a_failed_task_keeps_the_mark_that_leads_to_its_error_handler(board):

@@ -90,7 +90,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         """Return the arguments that `run` gives to `invoke`, for use with `stream`."""
         if getattr(graph.checkpointer, "_memory", None) is not self._memory:  # LangGraph may have copied the saver.
             raise ValueError("the graph does not use this saver: build it with compile(checkpointer=saver)")
-        self._graphs.add(graph)
+        self._graphs.add(getattr(graph, "bound", graph))  # `with_listeners` and the like wrap the graph.
         for each in graph, *dict(graph.get_subgraphs(recurse=True)).values():
             if any(options.get(at) or getattr(each, f"{at}_nodes", ()) for at in _BREAKPOINTS):
                 raise ValueError(f"resuming would run past {' or '.join(_BREAKPOINTS)}: call interrupt() in a node")
