@@ -1,5 +1,6 @@
 """Hidden files below a directory travel only if they are named or asked for, and a job's files are never dropped."""
 
+import subprocess
 import sys
 import tempfile
 from contextlib import suppress
@@ -135,6 +136,19 @@ def test_a_failed_attempt_stores_its_hidden_files_only_if_asked(board, site, tmp
         board.work("claims/*", job, until_empty=True, keep_failed=True, hidden=hidden)
     paths = board.download("claims/a@failed", got := tmp_path / "got")
     assert sorted(path.relative_to(got).as_posix() for path in paths) == SENT[hidden or "skip"]
+
+
+def test_a_job_of_the_command_follows_its_flag(board, site, node, options, python_environment):
+    script = """import raftboard
+with raftboard.connect() as board, board.adopt() as lease:
+    for name in ".env", "a.txt":
+        (lease.output_dir / name).write_text("x")
+    lease.complete("from Python")"""
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--hidden=skip"
+    board.post("claims/a", 1)
+    command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
+    ended = subprocess.run(command, env=python_environment, check=True, capture_output=True, text=True, timeout=120)
+    assert names_of(files_of(board, "claims/a")) == ["a.txt"] and "Traceback" not in ended.stderr
 
 
 def test_a_txn_or_a_detach_does_not_drop_output(board, site):

@@ -111,12 +111,13 @@ FORGOTTEN = {
 }
 
 
-@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 @pytest.mark.parametrize("name", FORGOTTEN)
 @pytest.mark.parametrize("is_batch", [False, True])
-def test_a_missing_await_parks_the_item(board, options, name, is_batch):
+def test_a_missing_await_parks_the_item(board, options, request, name, is_batch):
     async def job(lease):
-        FORGOTTEN[name](lease[0] if is_batch else lease)
+        call = FORGOTTEN[name](lease[0] if is_batch else lease)
+        if asyncio.iscoroutine(call):
+            request.addfinalizer(call.close)  # Otherwise Python warns of it in a later test.
         return [[]]
 
     client = raftboard.connect_async(**options)
