@@ -20,7 +20,7 @@ type ClaimOptions struct {
 	Wait     time.Duration // how long to wait for what others hold, or for an item; at most MaxWait; 0: not at all
 
 	// MaxAttempts makes the board park the item if Lease.Attempt is at least this and the lease ends without a
-	// completion or a refund. 0 is no limit.
+	// completion or a refund. With 0, the namespace's limit applies, or else the third failure parks a posted item.
 	MaxAttempts uint32
 	// TimeLimit fails the attempt this long after the grant, however often the lease is renewed. The lease's context
 	// then ends with ErrTimeLimit. 0 is no limit.

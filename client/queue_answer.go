@@ -19,11 +19,12 @@ import (
 // One commit claims and completes the item, so a refusal leaves it as it was. Giving the same answer again changes
 // nothing, and sets Result.Replayed.
 //
-// A key can be asked again with another question. To answer only the one that was read, give its ref, as in claims/ok@1.
+// A key can be asked again with another question, so give the ref of the one that was read, as in claims/ok@1. A bare key is
+// refused unless the board knows that it has never asked anything else.
 // If the job that asked is not going to use the answer, as when it is parked or past its timeout, Result.Message says so.
 //
 // The error is ErrForbidden if the item is for somebody else, and ErrNotReady if it cannot be claimed now. It is ErrWrongState
-// if the item has another answer, is for nobody, or has changed.
+// if the item has another answer, is for nobody, or has changed, and for such a bare key.
 func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
 	if !json.Valid(value) {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Key: key, Field: "value",
@@ -42,12 +43,17 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if hasVersion && seenVersion != strconv.FormatUint(item.PostedVersion, 10) {
 		return nil, a.changed()
 	}
-	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE {
-		return a.compareWithStored(ctx)
-	}
-	unawaited, err := a.readUnawaited(ctx)
+	waits, _, err := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, ReadOptions{})
 	if err != nil {
 		return nil, err
+	}
+	// No version comes before 1, which is all that a cluster below feature level 7 can tell.
+	isOnlyQuestion := item.PostedVersion == 1 || waits.AskedOnce
+	if !hasVersion && !isOnlyQuestion {
+		return nil, a.needsVersion(item)
+	}
+	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE {
+		return a.compareWithStored(ctx)
 	}
 	// give needs the generation that its claim will get, which is usually the next one.
 	res, err := a.give(ctx, item, version, item.Generation+1)
@@ -58,7 +64,7 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if errors.Is(err, ErrDone) || errors.Is(err, ErrConflict) {
 		return a.afterRace(ctx, item)
 	}
-	if err == nil && unawaited != nil {
+	if unawaited := waits.Unawaited; err == nil && unawaited != nil {
 		res.Field, res.Message, res.Hint, res.HintWording = unawaited.Field, unawaited.Message, unawaited.Hint, unawaited.HintWording
 	}
 	return res, err
@@ -89,6 +95,12 @@ func (a ownAnswer) cancelled(item *boardpb.Lease) error {
 func (a ownAnswer) changed() error {
 	return a.refuse(boardpb.Code_CODE_WRONG_STATE, "changed", "the question "+a.key+" has changed since it was read",
 		hint.New("read it again: {get $key}", a.key))
+}
+
+func (a ownAnswer) needsVersion(item *boardpb.Lease) error {
+	ref := fmt.Sprintf("%s@%d", a.key, item.PostedVersion)
+	return a.refuse(boardpb.Code_CODE_WRONG_STATE, "bare_key", a.key+" may have asked something else when you read it; its question is now "+ref,
+		hint.New("read it: {get $key}; then answer that version: {answer $key}", ref))
 }
 
 // afterRace handles an item that has changed during the call. The parameter read is the item as it was before. If the same question
@@ -135,12 +147,6 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 			hint.New("ask that person to answer it"))
 	}
 	return nil
-}
-
-// readUnawaited returns a Result that says why no job is going to use the answer, or nil if there is no such warning.
-func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
-	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
-	return waits.GetUnawaited(), err
 }
 
 // give claims and completes the item in one transaction. The completion must name the generation that the claim is going to get.

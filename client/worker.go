@@ -29,8 +29,8 @@ type WorkOptions struct {
 	// names. If parked or stuck items remain, Work returns a *StuckError. So it does for items whose files
 	// no running worker can hold on its disk. Cancelled items are no error.
 	UntilEmpty bool
-	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
-	// namespace's max_attempts parks items. The board also parks the item
+	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, the namespace's max_attempts
+	// applies, or else the third failure parks the item. The board also parks the item
 	// if that attempt ends in another way, such as by the death of this process, but not if the function releases the item.
 	MaxAttempts uint32
 	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board

@@ -243,7 +243,6 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED {
 		return lease.attemptWith(AttemptParked, cause)
 	}
-	w.warnOfEndlessRetries(lease)
 	failed := lease.attemptWith(AttemptFailed, cause)
 	failed.RetryAfter = max(pause, time.Duration(res.GetRetryAfterMs())*time.Millisecond)
 	return failed

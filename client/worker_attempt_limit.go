@@ -96,15 +96,3 @@ func (l *Loop) onLastTry(op *boardpb.Release) bool {
 	}
 	return false
 }
-
-// warnAfter is the failed attempt at which a worker says that it has no limit.
-const warnAfter = 3
-
-// warnOfEndlessRetries explains why a worker that is to empty its queue may never end.
-func (w *worker) warnOfEndlessRetries(lease *Lease) {
-	endless := w.opts.MaxAttempts == 0 && w.opts.RetryFor == 0
-	if w.opts.UntilEmpty && endless && lease.Attempt() == warnAfter {
-		w.report(fmt.Errorf("%s has failed on attempt %d, and this worker has no attempt limit; unless the namespace has max_attempts, "+
-			"it tries the item until it succeeds (set MaxAttempts in Go, or --max-attempts)", lease.Key(), warnAfter))
-	}
-}

@@ -17,7 +17,7 @@ func (r *queueRig) tryItem(times int, ops ...string) {
 	r.twin = r.restored()
 	for range times {
 		r.now += 10
-		generation := r.must("claim claims/0").Generation
+		generation := r.must(`op claim {key: "claims/0" max_attempts: 1000}`).Generation
 		for _, op := range ops {
 			r.must("op "+op, generation)
 		}

@@ -43,6 +43,7 @@ func (r stallRig) wantLooping(want int) {
 func TestAnEndlessReviewIsReportedAndGoesOn(t *testing.T) {
 	for _, link := range []string{"needs", "after"} {
 		r := newReviewLoop(t, MaxLevel, link)
+		r.must(limitRounds, 0)
 		r.reject(4, 1)
 		r.wantLooping(0)
 		r.reject(10, 1)
@@ -57,6 +58,16 @@ func TestAnEndlessReviewIsReportedAndGoesOn(t *testing.T) {
 		r.attempt("complete", "")
 		r.wantLooping(0)
 		everyBoardReplays(t, r.fsm.View())
+	}
+}
+
+func TestAReviewEndsAfterEightRoundsByDefault(t *testing.T) {
+	for level, status := range map[uint32]string{state.Level6: "ready", MaxLevel: "parked"} {
+		r := newReviewLoop(t, level, "needs")
+		r.reject(8, 1)
+		r.wantStatus(draftKey, "ready")
+		r.reject(1, 1)
+		r.wantStatus(draftKey, status)
 	}
 }
 

@@ -71,7 +71,7 @@ func TestRandomWorkUnderRulesGetsWhatANaiveModelGrants(t *testing.T) {
 func walkRules(t *testing.T, seed uint64, seen map[string]int) {
 	w := &ruleWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 5)), rules: map[string]*walkRule{}, seen: seen}
 	w.do(levelOf(MaxLevel))
-	w.must("board.set default claims/** leased keep:2 ; jobs/** leased keep:2")
+	w.must("board.set default claims/** leased keep:2 attempts:1000 ; jobs/** leased keep:2 attempts:1000") // the model parks nothing
 	for i, pattern := range []string{"**", "**", "claims/**", "claims/**", "claims/a/**", "*/*/x/*"} {
 		name := fmt.Sprint("w", i+2)
 		w.workers = append(w.workers, &walkWorker{name, w.open(name, "n"), pattern})

@@ -28,7 +28,7 @@ func (r budgetRig) mustPost(count, size int) {
 func (r budgetRig) failEach(items, times int) {
 	loop := r.must(`loop_open {}`).Loop
 	for i := range items * times {
-		got := r.must(`loop: %q claim {key: %q}`, loop, postedKey(i%items))
+		got := r.must(`loop: %q claim {key: %q max_attempts: 1000}`, loop, postedKey(i%items))
 		r.must(`loop: %q fail {key: %q generation: %d reason: "%0430d"}`, loop, got.Key, got.Generation, i)
 	}
 }

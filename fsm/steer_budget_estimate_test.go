@@ -129,7 +129,7 @@ func TestACrashIsChargedAtLeastTheEstimate(t *testing.T) {
 func TestALateReportLowersTheEstimateOnce(t *testing.T) {
 	var manyAttempts []string
 	for n := 2; n < state.MaxPrevious+4; n++ {
-		manyAttempts = append(manyAttempts, "claim claims/job-0", fmt.Sprintf("fail claims/job-0 gen=%d", n))
+		manyAttempts = append(manyAttempts, `op claim {key: "claims/job-0" max_attempts: 1000}`, fmt.Sprintf("fail claims/job-0 gen=%d", n))
 	}
 	for name, commands := range map[string][]string{
 		"at once":          nil,

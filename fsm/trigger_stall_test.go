@@ -126,7 +126,7 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 			r.hire()
 			r.must(`op enqueue {items {key: "claims/job-1" value: "1" assignee: "ann"}}`)
 		}},
-		"failing":        {cause: "outage", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("fail", "") }},
+		"failing":        {cause: "outage", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.failUnder("max_attempts: 1000", 1) }},
 		"a retry delay":  {cause: "outage", items: 1, first: func(r stallRig) { r.attempt("fail", "retry_after_ms: 3600000") }},
 		"polling":        {cause: "postponed", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("release", "retry_after_ms: 30000") }},
 		"postponed once": {cause: "postponed", items: 1, first: func(r stallRig) { r.attempt("release", "retry_after_ms: 3600000") }},
@@ -167,7 +167,7 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 			r.hire()
 			r.must(`op queue_set {pattern: "claims/job-0" budgets {name: "usd" limit: 0}}`)
 		}, minute: func(r stallRig) {
-			if got := r.run(`op claim_next {pattern: "claims/job-*"}`); got.Generation > 0 {
+			if got := r.run(`op claim_next {pattern: "claims/job-*" max_attempts: 1000}`); got.Generation > 0 {
 				r.must("op fail {key: %q generation: %d retry_after_ms: 61000}", got.Key, got.Generation)
 			}
 		}},

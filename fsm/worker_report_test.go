@@ -68,7 +68,7 @@ func TestSumsOutliveTheAttemptsThatAnItemListsButNotTheItem(t *testing.T) {
 	r := queueWithLogs(t, 1)
 	for _, removal := range []string{"delete claims/0", `op purge {pattern: "claims/*" state: LEASE_STATE_DONE}`} {
 		for range 29 {
-			r.endsWithLog("fail", r.must("claim claims/0"), 10)
+			r.endsWithLog("fail", r.must(`op claim {key: "claims/0" max_attempts: 1000}`), 10)
 		}
 		r.endsWithLog("complete", r.must("claim claims/0"), 10)
 		newest := attemptreads.AttemptsOf(r.board(), r.board().Lease("claims/0"))[0]

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
@@ -137,10 +138,14 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	if cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && isUnconfirmed(l) && x.AtLevel(state.Level3) {
 		l = refunded(x, l) // nobody has tried the item
 	}
+	hasFailed, failedTooOften := leaseinfo.IsFailure(cause), false
 	if lostBetweenJobs(x, l, cause) {
 		l = refunded(x, l)
 	} else if crash := crashOf(x, l, cause); crash != "" {
-		l, reason = withCrash(x, l), crash
+		l, reason, hasFailed = withCrash(x, l), crash, true
+	}
+	if hasFailed && !isRefundedCopy(x, l) {
+		l, failedTooOften = attempts.CountFailure(x, l)
 	}
 	noteEnding(x, l, to, cause)
 	next := x.CloneLease(l)
@@ -150,7 +155,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 		next.Attempts = 0 // the item is gone: what is posted under its key next is new work
 	case cause == boardpb.EndedBy_ENDED_BY_CANCELLED:
 		next.Cancelled = to == parked // Redo cancels only the attempt
-	case to == parked, to == free && exhausted(x, l, cause):
+	case to == parked, failedTooOften, to == free && exhausted(x, l, cause):
 		next.State, next.Reason = parked, parkReason(x, l, cause, reason)
 		x.Counters().Parks++
 	}
@@ -182,6 +187,9 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	return next
 }
+
+// isRefundedCopy tells whether l is a copy that refunded has made of the stored lease.
+func isRefundedCopy(x *state.Txn, l *boardpb.Lease) bool { return l.Attempts < x.Lease(l.Key).Attempts }
 
 // exhausted tells whether an item that is given back was granted as often as its namespace or its claim
 // allows (SPEC LS-17). An operator's force_release and a takeover give nothing back.

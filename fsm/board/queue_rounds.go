@@ -60,8 +60,22 @@ func reviewerOfCaller(x *state.Txn, l *boardpb.Lease) string {
 	return ""
 }
 
+// withSettings is a Txn or a Board.
+type withSettings interface {
+	AtLevel(level uint32) bool
+	Settings() *boardpb.BoardSettings
+}
+
+// maxRounds is how often jobs may send one result back. 0 is no limit.
+func maxRounds(b withSettings) uint32 {
+	if set := b.Settings(); set != nil && set.MaxRounds != nil || reviewsHaveNoDefaultLimit(b) {
+		return set.GetMaxRounds()
+	}
+	return boardpb.DefaultRounds
+}
+
 func exceedsRounds(x *state.Txn, rounds *boardpb.Rounds) bool {
-	limit := x.Settings().GetMaxRounds()
+	limit := maxRounds(x)
 	return limit > 0 && rounds.GetCount() > limit
 }
 
@@ -70,7 +84,7 @@ func exceedsRounds(x *state.Txn, rounds *boardpb.Rounds) bool {
 func parkForRounds(x *state.Txn, key string) {
 	l := x.CloneLease(x.Lease(key))
 	l.State, l.EndedTMs, l.EndedWallMs = parked, x.T(), x.Wall()
-	l.Reason = fmt.Sprintf("its result was sent back %d times, and max_rounds is %d", l.Rounds.Count, x.Settings().GetMaxRounds())
+	l.Reason = fmt.Sprintf("its result was sent back %d times, and max_rounds is %d", l.Rounds.Count, maxRounds(x))
 	x.PutLease(l)
 	x.Counters().Parks++
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: leaseSurface, Key: key, Generation: l.Generation, Reason: l.Reason, To: orchestratorRole})
@@ -97,7 +111,7 @@ func isLooping(b *state.Board, l *boardpb.Lease) bool {
 func whyRounds(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	add := func(item *boardpb.Lease, about string) {
 		row := WhyRow{What: "rounds", Since: item.Rounds.SinceWallMs, About: about}
-		if limit := b.Settings().GetMaxRounds(); limit > 0 {
+		if limit := maxRounds(b); limit > 0 {
 			row.About += fmt.Sprintf("; max_rounds is %d", limit)
 		} else if isLooping(b, item) {
 			row.About, row.Wording = about+"; nothing limits that", hint.New("{max-rounds}")

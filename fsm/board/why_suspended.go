@@ -219,7 +219,7 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	isOpenQuestion := (l.Question || l.Assignee != "") && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY
 	if isOpenQuestion && len(parents) > 0 {
 		row := WhyRow{What: "asked", Who: cmp.Or(l.FirstAssignee, l.Assignee), About: "the job takes an answer only from the name that it has asked",
-			Wording: hint.New("{answer $key}", l.Key)}
+			Wording: hint.New("{answer $key}", fmt.Sprintf("%s@%d", l.Key, l.PostedVersion))}
 		if row.Who != l.Assignee {
 			row.Wording = hint.New("{assign $key $name}", l.Key, row.Who)
 		}

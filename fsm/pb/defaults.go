@@ -24,6 +24,15 @@ const (
 	DefaultFileWaitMs      = 600_000
 )
 
+// These end work that would otherwise go on for ever (feature level 7).
+const (
+	DefaultRounds   = 8 // how often jobs may send one result back, on a board that does not set max_rounds
+	DefaultFailures = 3 // of a posted item, if neither its claim nor its namespace sets a limit
+)
+
+// NoAttemptLimit is the max_attempts of a claim that wants no limit, because 0 asks for the default.
+const NoAttemptLimit = 1<<32 - 1
+
 // SurfaceNames returns the surfaces (groups of features) that a board's settings can turn off, with the name that the settings
 // use for each.
 func SurfaceNames() map[Surface]string {

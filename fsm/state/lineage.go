@@ -131,6 +131,7 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 
 // noteRemoval runs when an item is removed. l may be nil.
 func (x *Txn) noteRemoval(l *boardpb.Lease) {
+	x.rememberQuestion(l)
 	if isDone(l) && x.AtLevel(Level5) {
 		x.countGone(l)
 		x.handDownCause(l)

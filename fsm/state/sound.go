@@ -24,6 +24,9 @@ func (b *board) sound() error {
 		f := r.newest()
 		return s.must(f.Version < most && f.Generation < most, "the floor of %q is out of bounds", key)
 	})
+	askedTable.on(b).scan(func(_ string, r *Record[*boardpb.AskedKeys]) bool {
+		return s.must(isSoundAskedKeys(r.newest()), "its record of removed questions is not valid")
+	})
 	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool { return s.key(key, r.newest()) })
 	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool { return s.lease(key, r.newest()) })
 	loopTable.on(b).scan(func(id string, r *Record[*boardpb.Loop]) bool {

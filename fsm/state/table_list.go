@@ -58,4 +58,5 @@ var tables, tableByArm = listTables(
 	withValues(jobStepTable, "job_step", storedStep.whole, (*encoder).jobStep, descriptor{commit: (*Txn).commitJobSteps, load: loadJobStep, fork: (*forking).jobSteps}),
 	plain(jobWaitTable, "job_wait", idOfJobWait, (*encoder).jobWait, descriptor{commit: (*Txn).commitJobWaits, fork: (*forking).jobWaits}),
 	plain(awaitedTable, "awaited", idOfAwaited, (*encoder).awaited, descriptor{commit: (*Txn).commitAwaited, fork: (*forking).awaited}),
+	plain(askedTable, "asked_keys", idOfAskedKeys, (*encoder).askedKeys, descriptor{fork: (*forking).askedKeys}),
 )

@@ -33,6 +33,7 @@ func (e *encoder) writeRetries(r *boardpb.Retries) {
 	e.flag(r.NeedsSecondSlot)
 	e.i64(r.PauseMs)
 	e.flag(r.HandedOver)
+	e.added(10, uint64(r.FailuresWithoutLimit))
 }
 
 func (r *reader) retries() *boardpb.Retries {
@@ -40,7 +41,8 @@ func (r *reader) retries() *boardpb.Retries {
 		return nil
 	}
 	return &boardpb.Retries{Crashed: r.flag(), Failures: r.u32(), PausedMs: r.i64(), RetryForMs: r.i64(),
-		WorkerHash: r.u64(), Slot: r.u32(), NeedsSecondSlot: r.flag(), PauseMs: r.i64(), HandedOver: r.flag()}
+		WorkerHash: r.u64(), Slot: r.u32(), NeedsSecondSlot: r.flag(), PauseMs: r.i64(), HandedOver: r.flag(),
+		FailuresWithoutLimit: uint32(r.added(10))}
 }
 
 func isSoundRetries(r *boardpb.Retries) bool {

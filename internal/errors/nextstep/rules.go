@@ -44,7 +44,7 @@ var rules = []rule{
 	{after: "conflict", when: field("not_child", "used_child"), step: "choose_key"},
 	{after: "conflict", when: field("changed_child"), step: "correct_input"},
 	{after: "wrong_state", when: field("answered"), step: "leave_it"},
-	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned", "changed"), step: "look"},
+	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned", "changed", "bare_key"), step: "look"},
 
 	// The tools that plan and steer. They need their own rules, because the general ones would tell the model to claim work.
 	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",

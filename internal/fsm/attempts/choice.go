@@ -58,7 +58,8 @@ func isTried(l *boardpb.Lease) bool {
 func (claim Claim) isLast(x *state.Txn, key string) bool {
 	l := x.Lease(key)
 	reaches := func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }
-	return isTried(l) && (reaches(claim.Op.MaxAttempts) || reaches(x.Space(key).MaxAttempts))
+	reachesOwnLimit := reaches(claim.Op.MaxAttempts) || reaches(x.Space(key).MaxAttempts)
+	return isTried(l) && (reachesOwnLimit || claim.nextFailureParks(x, l))
 }
 
 // Choice is the item for a claim. If Key is empty, Why says why there is none, and PauseMs when to ask again.

@@ -33,7 +33,8 @@ func (c *chooser) keepsApart(l *boardpb.Lease) bool {
 
 // nextReachesLimit tells whether a crash of its next attempt would park a ready item.
 func (c *chooser) nextReachesLimit(l *boardpb.Lease) bool {
-	return leaseinfo.AttemptsLeft(l, ClaimLimit(c.loop, c.claim.Op.MaxAttempts), c.x.Space(l.Key).MaxAttempts) <= 1
+	left := leaseinfo.AttemptsLeft(l, ClaimLimit(c.loop, c.claim.Op.MaxAttempts), c.x.Space(l.Key).MaxAttempts)
+	return left <= 1 || c.claim.nextFailureParks(c.x, l)
 }
 
 // runningAfterCrash lists the items that this worker holds and that have crashed before. It looks once for each claim.

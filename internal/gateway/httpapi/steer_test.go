@@ -272,7 +272,7 @@ func TestALongReasonIsCutAndEndsTheAttempt(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		c.post("a")
 		reason := `"reason":"\u0000` + strings.Repeat("€", 300) + `"`
-		claim := func() *reply { return c.call(200, "POST /claims", `{"key":"claims/a"}`) }
+		claim := func() *reply { return c.call(200, "POST /claims", `{"key":"claims/a","max_attempts":9}`) }
 		wantCut := func() {
 			t.Helper()
 			c.call(200, "GET /claims?status=ready", "").want(`{"claims":[{"reason":"` + strings.Repeat("€", 170) + `"}]}`)

@@ -73,15 +73,52 @@ func TestAnAnswerCountsOnceAndOnlyFromItsPerson(t *testing.T) {
 
 		c.call(200, "POST /purge", `{"pattern":"claims/q"}`)
 		c.call(200, "POST /items", `{"key":"claims/q","value":1,"for":"ann"}`)
-		ann.call(200, answer, yes).want(`{"replayed":null}`)
+		const yesAgain = `{"key":"claims/q@4","value":true}`
+		ann.call(200, answer, yesAgain).want(`{"replayed":null}`)
 
 		c.call(200, "POST /items/retry", `{"key":"claims/q","status":"done"}`)
 		c.call(200, "POST /items/cancel", `{"key":"claims/q"}`)
 		ann.call(409, answer, yes).want(`{"message":"~cancelled"}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/q","status":"cancelled"}`)
 		ann.call(200, "POST /claims", `{"key":"claims/q"}`)
-		ann.call(200, answer, yes).want(`{"replayed":null}`)
+		ann.call(200, answer, yesAgain).want(`{"replayed":null}`)
 	})
+}
+
+func TestABareKeyIsRefusedOnceItHasAskedSomethingElse(t *testing.T) {
+	t.Parallel()
+	const large = `{"key":"claims/pay","value":"Pay 99999?","for":"ann"}`
+	for name, replace := range map[string]func(c *session){
+		"edit": func(c *session) { c.call(200, "POST /items/edit", `{"key":"claims/pay","value":"Pay 99999?"}`) },
+		"delete": func(c *session) {
+			c.call(200, "DELETE /keys/claims/pay?if_version=1", "")
+			c.call(200, "POST /items", large)
+		},
+		"purge": func(c *session) {
+			c.call(200, "POST /items/cancel", `{"key":"claims/pay"}`)
+			c.call(200, "POST /purge", `{"pattern":"claims/pay","cancelled":true}`)
+			c.call(200, "POST /items", large)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(_ *testing.T, c *session) {
+				ann := c.with("Raftboard-As: ann")
+				c.call(200, "POST /items", `{"key":"claims/pay","value":"Pay 10?","for":"ann"}`)
+				replace(c)
+				ref := "claims/pay@" + c.call(200, "GET /keys/claims/pay", "").text("version")
+				ann.call(409, "POST /items/answer", `{"key":"claims/pay","value":true}`).want(`{"field":"bare_key","message":"~` + ref + `"}`)
+				ann.call(409, "POST /items/answer", `{"key":"claims/pay@1","value":true}`).want(`{"field":"changed"}`)
+				ann.call(200, "POST /items/answer", `{"key":"`+ref+`","value":false}`).want(`{"replayed":null}`)
+
+				// After a purge, the versions of a new key do not begin at 1. It has still asked nothing else.
+				c.call(200, "POST /items", `{"key":"claims/other","value":"Ship?","for":"ann"}`)
+				c.call(200, "POST /items/edit", `{"key":"claims/other","priority":1}`)
+				for range 2 {
+					ann.call(200, "POST /items/answer", `{"key":"claims/other","value":true}`)
+				}
+			})
+		})
+	}
 }
 
 func TestTheChildrenOfACancelledItemCanBeCancelledLater(t *testing.T) {

@@ -71,6 +71,7 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 	default:
 		const readerIsJob = false
 		p.out.Parents = question.Parents(b, q.Key)
+		p.out.AskedOnce = b.AskedOnce(q.Key)
 		p.out.Unawaited = question.WhyUnawaited(b, b.Lease(q.Key))
 		b.JobWaits(q.Key, q.After, func(w *boardpb.JobWait) bool {
 			if row := presentJobWait(b, w, readerIsJob); p.fits(w.Name, row) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -33,7 +34,8 @@ func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern stri
 	if len(rows) == 0 {
 		return ""
 	}
-	text := con.Hint("waiting: $parent needs an answer from $name, who gives it with: {answer $key}", rows[0].Parent, rows[0].Assignee, rows[0].Key)
+	text := con.Hint("waiting: $parent needs an answer from $name, who gives it with: {answer $key}", rows[0].Parent, rows[0].Assignee,
+		cmp.Or(rows[0].InputRef, rows[0].Key))
 	if len(rows) > 1 {
 		text += "; without arguments, that command lists the other questions"
 	}

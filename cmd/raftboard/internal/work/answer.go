@@ -27,7 +27,8 @@ VALUE is JSON or plain text.
 Without --text, yes and no become true and false, as the dashboard's buttons do.
 If that job has ended, or is parked or past its timeout, a warning says so.
 
-The list gives each question as KEY@VERSION. With that, the answer is refused if the question has changed.`,
+The list gives each question as KEY@VERSION. With that, the answer is refused if the question has changed.
+A bare KEY is refused once it has asked anything else.`,
 		Example: `raftboard post claims/approve '"Ship it?"' --for ann
 raftboard answer claims/approve yes --as ann
 raftboard answer`,
@@ -98,12 +99,13 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 		if row.InputFiles > 0 { // first, because a long cell is cut
 			question = "(with files) " + question
 		}
-		view.Table.Row(cmp.Or(row.InputRef, row.Key), row.Assignee, row.Parent, render.Time(row.PostedWallMs), question)
-		view.Names = append(view.Names, row.Key)
+		ref := cmp.Or(row.InputRef, row.Key)
+		view.Table.Row(ref, row.Assignee, row.Parent, render.Time(row.PostedWallMs), question)
+		view.Names = append(view.Names, ref)
 	}
 	view.SetList(jsonform.Asked(all), "items")
 	if len(all.Items) > 0 && !a.console.Out.Machine() {
-		defer a.console.Suggest("to read one in full: {get KEY}; to answer it: {answer KEY}")
+		defer a.console.Suggest("to read one in full: {get KEY@VERSION}; to answer it: {answer KEY@VERSION}")
 	}
 	return a.console.Out.Print(view)
 }

@@ -59,7 +59,7 @@ func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
 func (f *claimFlags) declareLimits(flags *pflag.FlagSet) {
 	declareTimeLimit(flags, &f.timeLimit)
 	flags.Uint32Var(&f.maxAttempts, "max-attempts", 0,
-		"park the item once this many attempts have not completed it (default: the namespace's limit, if any)")
+		"park the item once this many attempts have not completed it (default: the namespace's limit, or else 3 failures)")
 }
 
 func (a *app) claimCommand() *cobra.Command {

@@ -184,6 +184,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			}
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
+			} else if opts.MaxAttempts == 0 && opts.RetryFor == 0 {
+				opts.MaxAttempts = boardpb.NoAttemptLimit
 			}
 			return a.work(ctx, b, opts, batch, git, &runner, line)
 		}})
