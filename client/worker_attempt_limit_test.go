@@ -134,20 +134,12 @@ func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T
 	}
 }
 
-func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
+func TestAWorkerWithoutALimitParksAtTheThirdFailure(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
-		var warnings []string
-		opts := client.WorkOptions{UntilEmpty: true, OnError: func(err error) { warnings = append(warnings, err.Error()) }}
-		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-			if l.Attempt() < 5 {
-				return alwaysFails(ctx, l)
-			}
-			return succeeds(ctx, l)
-		}, "jobs/a 1 failed", "jobs/a 2 failed", "jobs/a 3 failed", "jobs/a 4 failed", "jobs/a 5 done"), nil)
-		if len(warnings) != 1 || !strings.Contains(warnings[0], "set MaxAttempts") {
-			t.Errorf("the warnings are %q", warnings)
+		if err := b.work(client.WorkOptions{UntilEmpty: true}, alwaysFails, "jobs/a 1 failed", "jobs/a 2 failed", "jobs/a 3 parked"); err == nil {
+			t.Error("Work does not report the parked item")
 		}
 	})
 }

@@ -26,7 +26,7 @@ func (tr *trials) declared(board string, s *boardpb.BoardSettings) {
 	}
 	tr.most[board] = nil
 	for _, ns := range s.Namespaces {
-		if ns.MaxAttempts > 0 {
+		if ns.MaxAttempts > 0 && ns.MaxAttempts != boardpb.NoAttemptLimit {
 			tr.most[board] = append(tr.most[board], ns)
 		}
 	}

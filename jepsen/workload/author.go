@@ -36,7 +36,7 @@ func (Author) Settings() *boardpb.BoardSettings {
 		{Pattern: "note/*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "the same, appended"},
 		{Pattern: results, Mode: boardpb.Mode_MODE_OWNED, Purpose: "what belongs to one caller"},
 		{Pattern: plans, Mode: boardpb.Mode_MODE_SINGLE, Writer: authors()[0], Purpose: "what one caller writes"},
-		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "what callers hold"},
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, Purpose: "what callers hold"},
 	}}
 }
 

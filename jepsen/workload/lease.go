@@ -46,7 +46,7 @@ func (Lease) Watched() bool { return true }
 // Settings of the board that W4 needs.
 func (Lease) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{
-		{Pattern: leased, Mode: boardpb.Mode_MODE_LEASED, Purpose: "leases of the fault tests"},
+		{Pattern: leased, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, Purpose: "leases of the fault tests"},
 		{Pattern: guardedBy, Mode: boardpb.Mode_MODE_APPEND, Purpose: "what the leases guard"},
 	}}
 }

@@ -35,7 +35,7 @@ func (Locks) Watched() bool { return true }
 // Settings of the board that W14 needs. Locks themselves need none.
 func (Locks) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{
-		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items that locks are taken for"},
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, Purpose: "items that locks are taken for"},
 	}}
 }
 

@@ -43,7 +43,7 @@ func (schedules) Watched() bool { return true }
 // Settings of the board that W18 needs.
 func (schedules) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
-		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, KeepDone: 3, Purpose: "items that schedules post"},
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, KeepDone: 3, Purpose: "items that schedules post"},
 	}}
 }
 

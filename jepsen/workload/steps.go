@@ -34,7 +34,7 @@ func (steps) Watched() bool { return false }
 // Settings of the board that W16 needs.
 func (steps) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
-		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items whose jobs have steps"},
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, Purpose: "items whose jobs have steps"},
 	}}
 }
 

@@ -40,7 +40,7 @@ func (triggers) Settings() *boardpb.BoardSettings {
 		{Pattern: "findings/list-*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "findings that anybody adds to"},
 		{Pattern: "findings/first-*", Mode: boardpb.Mode_MODE_SHARED, Purpose: "findings that only the first scout gets to write"},
 		{Pattern: "findings-old/*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "look-alikes that no trigger matches"},
-		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items that verifiers complete"},
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, Purpose: "items that verifiers complete"},
 		{Pattern: "audits/*", Mode: boardpb.Mode_MODE_LEASED, Purpose: "items that nobody claims"},
 		{Pattern: "results/*/**", Mode: boardpb.Mode_MODE_OWNED, Purpose: "the verifiers' results"},
 	}}

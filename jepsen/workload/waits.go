@@ -43,7 +43,7 @@ func (jobWaits) Watched() bool { return false }
 func (jobWaits) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
 		{Pattern: terms.Parents, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: 100, Purpose: "items whose jobs wait"},
-		{Pattern: childItems, Mode: boardpb.Mode_MODE_LEASED, KeepDone: 1, Purpose: "items that parents post"},
+		{Pattern: childItems, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: boardpb.NoAttemptLimit, KeepDone: 1, Purpose: "items that parents post"},
 		{Pattern: crowdItems, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items that nobody claims"},
 		{Pattern: "results/*/**", Mode: boardpb.Mode_MODE_OWNED, Purpose: "results under keys of their own"},
 	}}
