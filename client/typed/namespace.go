@@ -67,7 +67,7 @@ func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse
 	if r.Code == boardpb.Code_CODE_WRONG_MODE && writer != "" {
 		r.Hint, r.HintWording = fmt.Sprintf("write %s with %s, or choose a key with another first segment", r.Key, writer), nil
 	}
-	key := nextstep.MalformedKey(r)
+	key := r.MalformedKey
 	escaped := strings.Contains(key, `\`)
 	if r.Field != "key" || escaped || mend.Key(key) == key {
 		return

@@ -67,7 +67,7 @@ func heldByCaller(r refusal) bool { return r.Caller != "" && r.Holder == r.Calle
 
 func heldByAnother(r refusal) bool { return r.Caller != "" && r.Holder != "" && r.Holder != r.Caller }
 
-func namesPattern(r refusal) bool { return strings.Contains(MalformedKey(r.Result), "*") }
+func namesPattern(r refusal) bool { return strings.Contains(r.MalformedKey, "*") }
 
 // mayDeclare is false if the board is known to have no namespace that begins with prefix.
 func (c Call) mayDeclare(prefix string) bool {

@@ -79,7 +79,7 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 		r.Hint = "give --gen the generation that you were granted, or leave --gen out to use that of --loop or run"
 	}
 	// Events show a lock as a key with this prefix, so users try it as a key. But only the commands for locks can reach it.
-	if step.Name == "correct_input" && strings.HasPrefix(nextstep.MalformedKey(e.Result), boardpb.LockPrefix) {
+	if step.Name == "correct_input" && strings.HasPrefix(e.Result.MalformedKey, boardpb.LockPrefix) {
 		e.Result.Hint = rep.Console.Hint("a lock on a path is no key: {locks PATH} shows it, {unlock PATH} ends it, and watch takes --kinds lock,unlock")
 	}
 	return step.Name
