@@ -23,3 +23,6 @@ func ItemsInheritByKey(in leveled) bool { return !in.AtLevel(Level7) }
 
 // forgetsRemovedQuestions tells whether a board keeps no trace of the keys whose questions it has removed.
 func forgetsRemovedQuestions(in leveled) bool { return !in.AtLevel(Level7) }
+
+// mixesLogsUnrecorded tells whether neither a loop nor a log records which items one job may have run together.
+func mixesLogsUnrecorded(in leveled) bool { return !in.AtLevel(Level7) }

@@ -86,6 +86,3 @@ func widened(a, b string) string {
 	}
 	return prefix[:strings.LastIndexByte(prefix, '/')+1] + "**"
 }
-
-// mixesLogsUnrecorded tells whether neither a loop nor a log records which items one job may have run together.
-func mixesLogsUnrecorded(in leveled) bool { return !in.AtLevel(Level7) }
