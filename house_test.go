@@ -399,6 +399,8 @@ func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 			continue
 		}
 		virtual := strings.Contains(s.text, "synctest") || strings.Contains(s.text, "clustertest") || strings.Contains(s.text, "nodetest")
+		// The tests of these two packages get their cluster from a helper, which starts it on virtual time.
+		virtual = virtual || strings.HasPrefix(s.path, "internal/gateway/httpapi/") || strings.HasPrefix(s.path, "internal/gateway/toolset/")
 		if strings.Contains(s.text, "time.Sleep(") && !virtual {
 			t.Errorf("%s sleeps outside virtual time", s.path)
 		}

@@ -44,6 +44,11 @@ func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
 	return all
 }
 
+// OwnerOf returns who ran an attempt at an item, or "" if the item no longer lists that attempt.
+func OwnerOf(l *boardpb.Lease, generation uint64) string {
+	return attempts.Find(l, generation).GetOwner()
+}
+
 // Jobs may invent any number of count names, but a page of runs must fit into one message. So the counts beyond
 // maxSumNames names are only counted, under omittedCounts, which is not a valid name for a real count.
 const maxSumNames, omittedCounts = 64, "(omitted)"

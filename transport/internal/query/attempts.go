@@ -11,7 +11,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
@@ -30,7 +29,7 @@ func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) (log
 		if !b.Scope().Reaches(key) {
 			return nil, true
 		}
-		log, owner = b.AttemptLog(key, log.SharesGeneration), attempts.Find(b.Lease(key), log.SharesGeneration).GetOwner()
+		log, owner = b.AttemptLog(key, log.SharesGeneration), attemptreads.OwnerOf(b.Lease(key), log.SharesGeneration)
 	}
 	if state.HasText(log) && !mayReadLog(b, actor, owner, log) {
 		return nil, true
