@@ -56,7 +56,9 @@ class Before {
   /** An arrow function without braces returns the value of its expression, as (o) => o.tags = ["x"] returns only the tags. */
   isReplacedByAccident(returned: unknown, takesArgument: boolean): boolean {
     if (returned === this.argument) return false;
-    const isChanged = fingerprint(this.argument) !== this.#fingerprint;
+    const now = fingerprint(this.argument);
+    if (isObject(returned) && fingerprint(returned) === now) return false; // A copy of the whole loses nothing.
+    const isChanged = now !== this.#fingerprint;
     const wasPart = this.#parts.has(returned);
     const isPart = partsOf(this.argument).has(returned);
     if (returned === null) return isChanged;

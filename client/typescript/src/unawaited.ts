@@ -41,15 +41,23 @@ export class PendingSteps {
         if (this.jobEnded) excuse(error);
       },
     );
+    // A race calls the `then` of each promise that it is given. So does Promise.all, and only the stack tells them apart.
+    const noticingThen: typeof step.then = (onValue, onError) => {
+      const caller = new Error().stack?.split("\n")[2] ?? "";
+      if (/^\s*at (Function|Promise)\.(race|any) /.test(caller)) this.#names.delete(step);
+      return Promise.prototype.then.call(step, onValue, onError) as Promise<never>;
+    };
+    // biome-ignore lint/suspicious/noThenProperty: the object is a promise.
+    Object.defineProperty(step, "then", { value: noticingThen, writable: true, configurable: true });
   }
 
-  /** Describes a step that still runs. A step that has lost a race counts too, because it cannot be told from a missing `await`. */
+  /** Describes a step that still runs, unless it has lost a race. */
   leftBehind(): string | undefined {
     const [name] = this.#names.values();
     if (name === undefined) return undefined;
     const fix =
       "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), " +
-      "and put a Promise.race or Promise.any inside one step";
+      "and give a Promise.race or Promise.any the steps themselves, or put it inside one step";
     return `the job returned while its step ${name} was still running: ${fix}`;
   }
 }

@@ -4,14 +4,16 @@ import { inspect } from "node:util";
 import type { WaitResults } from "./types.js";
 
 export class UnreadAnswers {
-  readonly #declined = new Set<string>();
-  readonly #read = new Set<string>();
+  /** The key of a "no" for each wait of which the job has read no answer. One is enough, since `a && b` rightly skips the second. */
+  readonly #declined = new Map<WaitResults, string>();
 
   watch(results: WaitResults): void {
-    for (const row of results.rows) {
-      if (!row.for || row.result !== false) continue; // Only an item for a named person, with the answer false, is watched.
-      this.#declined.add(row.key);
-      const note = () => this.#read.add(row.key);
+    const answers = results.rows.filter((row) => row.for && row.status === "done"); // Only an item for a named person has an answer.
+    const declined = answers.find((row) => row.result === false);
+    if (!declined) return;
+    this.#declined.set(results, declined.key);
+    const note = () => this.#declined.delete(results);
+    for (const row of answers) {
       onRead(results, row.key, note);
       onRead(row, "result", note);
     }
@@ -20,7 +22,7 @@ export class UnreadAnswers {
   /** Describes the first "no" that the job has not read, if there is one. */
   mistake(): string | undefined {
     const fix = "the results of a wait are an object, which is always true, so test results[key] === true";
-    const key = [...this.#declined].find((declined) => !this.#read.has(declined));
+    const [key] = this.#declined.values();
     return key && `the answer to ${key} was false, and the job has never read it: ${fix}`;
   }
 }

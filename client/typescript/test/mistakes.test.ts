@@ -63,7 +63,22 @@ describe("a first program", { concurrency: true }, () => {
       return step("quick", () => 7);
     };
     const { details } = await board.work("claims/*", job, { ...draining, ttlMs: 3000 }).catch((error) => error);
-    assert.match(details.parked[0].reason, /step slow was still running.*Promise.race or Promise.any inside one step/);
+    assert.match(details.parked[0].reason, /step slow was still running.*Promise.race or Promise.any the steps themselves/);
+  });
+
+  test("may leave behind a step that has lost a race, but not one of a Promise.all", async () => {
+    const { board } = await freshBoard(node);
+    for (const kind of ["race", "any", "all"]) await board.post(`claims/${kind}`, kind);
+    const job = async ({ input, step, signal }: Job) => {
+      const steps = [step("slow", () => until(() => signal.aborted)), step("quick", () => 7)];
+      if (input === "race") return Promise.race(steps);
+      if (input === "any") return Promise.any(steps);
+      Promise.all(steps).catch(() => {});
+      return steps[1];
+    };
+    const { details } = await board.work("claims/*", job, { ...draining, ttlMs: 3000 }).catch((error) => error);
+    assert.equal(details.parked.length, 1);
+    assert.deepEqual([await board.result("claims/race"), await board.result("claims/any")], [7, 7]);
   });
 
   test("gets hints in the spelling of TypeScript", async () => {

@@ -279,6 +279,19 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual(await fresh.board.result(PARENT), { "claims/returned": false });
   });
 
+  test("lets a job stop reading answers at the first no", async () => {
+    const { board, options } = await freshBoard(node);
+    const ann = await connect({ ...options, name: "ann" });
+    const keys = ["claims/first", "claims/second"];
+    for (const key of keys) {
+      await board.post(key, "May I?", { assignee: "ann" });
+      await ann.answer(key, false);
+    }
+    await board.post(PARENT, 1);
+    await board.work(PARENT, async (job) => (await job.waitFor("both", keys)).rows.every((row) => row.result === true), quickly);
+    assert.equal(await board.result(PARENT), false);
+  });
+
   test("or a post that outlives its attempt does not end the process", async (t) => {
     const { board, env } = await freshBoard(node);
     await board.post(PARENT, 1);
