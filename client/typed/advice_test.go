@@ -84,7 +84,8 @@ func TestAnInputThatDoesNotFitItsTypeParks(t *testing.T) {
 	board := boardtest.New(t)
 	for name, c := range map[string]struct{ input, advice string }{
 		"misspelt": {`{"id":1,"user_prompt":"hi"}`, `json:"user_prompt"`},
-		"renamed":  {`{"id":1,"question":"hi"}`, "omitzero"},
+		"foreign":  {`{"question":"hi"}`, `json:"question"`},
+		"optional": {`{"id":1,"seen":true}`, ""},
 		"extra":    {`{"id":1,"userprompt":"hi","seen":true}`, ""},
 		"lacking":  {`{"id":1}`, ""},
 	} {
@@ -95,9 +96,20 @@ func TestAnInputThatDoesNotFitItsTypeParks(t *testing.T) {
 		if (got.Outcome == client.AttemptParked) != (c.advice != "") {
 			t.Errorf("%s ended with %v", name, got)
 		} else if c.advice != "" {
-			wantWords(t, got.Err, "UserPrompt", c.advice)
+			wantWords(t, got.Err, "stays unset", c.advice)
 		}
 	}
+}
+
+func TestAReadMayAskForOtherFieldsButNotMisspellOne(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	ref, err := typed.Append(ctx, board, "findings/a", map[string]int{"page_count": 3})
+	wantError(t, err, nil)
+	_, err = typed.Get[struct{ Problem string }](ctx, board, ref)
+	wantError(t, err, nil)
+	_, err = typed.Get[struct{ PageCount int }](ctx, board, ref)
+	wantWords(t, err, `json:"page_count"`)
 }
 
 func TestEachCallNamesTheCommandThatDeclaresItsKey(t *testing.T) {

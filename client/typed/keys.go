@@ -175,8 +175,8 @@ func encode(what string, value any) ([]byte, error) {
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
 }
 
-// decode gives the zero T for a value that is absent. It refuses a value with a field that seems to have another name in T, because
-// the caller would go on with an empty one.
+// decode gives the zero T for a value that is absent. It refuses a value with a field that T spells in another way, because
+// the caller would go on with an empty one. A T that merely reads other fields than the value has is right.
 func decode[T any](what string, text []byte) (value T, err error) {
 	if len(text) == 0 {
 		return value, nil
@@ -184,7 +184,7 @@ func decode[T any](what string, text []byte) (value T, err error) {
 	if err := json.Unmarshal(text, &value); err != nil {
 		return value, fmt.Errorf("%s does not fit the type %T: %w", what, value, err)
 	}
-	if mismatch := roundtrip.Mismatched[T](text); mismatch != nil {
+	if mismatch := roundtrip.Mismatched[T](text); mismatch != nil && mismatch.Misspelt {
 		return value, fmt.Errorf("%s does not fit the type %T: %w", what, value, mismatch)
 	}
 	return value, nil

@@ -79,7 +79,7 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 	err := b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
 		jobs.addJobs(1)
 		defer jobs.addJobs(-1)
-		result, err := attempt(ctx, lease, fn)
+		result, err := attempt(ctx, b, lease, fn)
 		return client.Done{Result: result}, err
 	})
 	if err == nil && opts.UntilEmpty && !jobs.hadJob {
@@ -92,7 +92,7 @@ func isOutage(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
 
-func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
+func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
 		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
 	for _, need := range lease.Needs() {
@@ -104,7 +104,7 @@ func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(cont
 	} else if err != nil {
 		return nil, err
 	}
-	if job.Input, err = decode[In]("the input", input); err != nil {
+	if job.Input, err = decodeInput[In](b, job.Key, input); err != nil {
 		return nil, client.Permanent(err)
 	}
 	for _, warning := range job.Warnings {

@@ -16,9 +16,10 @@ import (
 // Either alone is usual. Both together suggest that the struct has a wrong name for the field.
 // A field whose tag has omitempty or omitzero is optional, and counts only if the mismatch is certain.
 type Mismatch struct {
-	Dropped string // the name in the JSON
-	Unset   string // the path of the Go field, such as .Messages.UserPrompt
-	Certain bool   // the names are nearly the same, or the whole value stays empty
+	Dropped  string // the name in the JSON
+	Unset    string // the path of the Go field, such as .Messages.UserPrompt
+	Certain  bool   // the names are nearly the same, or the whole value stays empty
+	Misspelt bool   // the names are nearly the same
 }
 
 func (m *Mismatch) Error() string {
@@ -85,7 +86,7 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 	for _, name := range dropped {
 		for _, field := range unset {
 			if strings.EqualFold(separators.Replace(name), separators.Replace(jsonName(field))) {
-				return &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: true}
+				return &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: true, Misspelt: true}
 			}
 			if isDecoded(field) && (nothingFilled || !isOptional(field)) {
 				found = graver(found, &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: nothingFilled})

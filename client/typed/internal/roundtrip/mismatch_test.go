@@ -24,7 +24,7 @@ func TestAMismatchNeedsADroppedFieldAndAnUnsetOne(t *testing.T) {
 		`{"id":1,"other":1}`:                             {Dropped: "other", Unset: ".Turns"},
 		`{"other":1}`:                                    {Dropped: "other", Unset: ".ID", Certain: true},
 		`{"id":1,"messages":[{"text":"a"}]}`:             {Dropped: "text", Unset: ".Turns.UserPrompt"},
-		`{"a":1,"messages":[{"user-prompt":"a"}]}`:       {Dropped: "user-prompt", Unset: ".Turns.UserPrompt", Certain: true},
+		`{"a":1,"messages":[{"user-prompt":"a"}]}`:       {Dropped: "user-prompt", Unset: ".Turns.UserPrompt", Certain: true, Misspelt: true},
 	} {
 		var got roundtrip.Mismatch
 		if found := roundtrip.Mismatched[*request]([]byte(text)); found != nil {
