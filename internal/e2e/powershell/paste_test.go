@@ -133,7 +133,7 @@ $OutputEncoding = [Text.Encoding]::UTF8
 'café?' | raftboard set draft - --text
 cmd /c lines.cmd`)
 	wantLines(t, out, "…would lose its double quotes…", "…would lose its double quotes…", "hint: …remove the quotes of a JSON string…",
-		"hint: …drops an @FILE…", "warning: the input has a ?…", "warning: …byte order mark…", "…which cmd does not remove", "plan/json")
+		"hint: …drops an @FILE…", "…it has a ?…", "…byte order mark…", "…which cmd does not remove", "plan/json")
 	if keys := w.onLinux("list", "plan/*", "-o", "name"); keys != "plan/json" || strings.Count(out, "has a ?") != 1 {
 		t.Errorf("the board has %q after:\n%s", keys, out)
 	}

@@ -83,7 +83,7 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	con.In = userfile.NewReader(cmd.Context(), con.Stdin)
 	con.Command = cmd
 	if winshell.PipedByPowerShell5() {
-		con.In.DoubtStdin()
+		con.In.DoubtStdin(winshell.ConsoleIsUTF8(), func(text string) { con.WarnOfLoss("%s", text) })
 	}
 	return cmp.Or(checkArguments(cmd, args), roundUpDurations(cmd.Flags()))
 }

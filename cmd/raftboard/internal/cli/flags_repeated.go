@@ -41,7 +41,8 @@ func takesSeveral(f *pflag.Flag) bool {
 }
 
 // RefuseDroppedValues refuses a flag that takes one value but was given several, as in --for ann --for bob. The commands that run
-// a node are exempt, because a unit file or a chart overrides their defaults in that way. line is the command line as it was typed.
+// a node are exempt, because a unit file or a chart overrides their defaults in that way. So are the global flags, which a shell's
+// alias or a wrapper often gives first. line is the command line as it was typed.
 func RefuseDroppedValues(cmd *cobra.Command, line []string) error {
 	if slices.Contains([]string{"serve", "dev", "demo-node"}, cmd.Name()) {
 		return nil
@@ -55,7 +56,8 @@ func RefuseDroppedValues(cmd *cobra.Command, line []string) error {
 	again.AddFlagSet(cmd.Flags())
 	values, repeated := map[string]string{}, ""
 	_ = again.ParseAll(line, func(f *pflag.Flag, value string) error { // cobra has accepted this line already
-		if earlier, seen := values[f.Name]; seen && earlier != value && !takesSeveral(f) {
+		isGlobal := cmd.Root().PersistentFlags().Lookup(f.Name) == f
+		if earlier, seen := values[f.Name]; seen && earlier != value && !takesSeveral(f) && !isGlobal {
 			repeated = cmp.Or(repeated, f.Name)
 		}
 		values[f.Name] = value
@@ -64,6 +66,6 @@ func RefuseDroppedValues(cmd *cobra.Command, line []string) error {
 	if repeated == "" {
 		return nil
 	}
-	// The values are not shown, because one may be a token.
+	// The values are not shown, because one may be a secret.
 	return exitcode.Usagef("give --"+repeated+" once; for several values, run the command once for each", "--%s takes one value, but was given different ones", repeated)
 }

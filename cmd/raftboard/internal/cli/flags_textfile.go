@@ -27,11 +27,12 @@ func FileFlag(fs *pflag.FlagSet, file *string, name, usage string) {
 func TextFileFlag(fs *pflag.FlagSet, file *string) { FileFlag(fs, file, "file", fileUsage) }
 
 // RefuseFlagsInText keeps a text from naming a file. A script that passes "$text" cannot stop it from being --file=.env, but one
-// variable never makes two words. So where a command takes a text, a flag that sends a file must stand apart from its path.
+// variable never makes two words. So where a command could take another text, a flag that sends a file must stand apart from its path.
 // line is the command line as it was typed.
 func RefuseFlagsInText(cmd *cobra.Command, line []string) error {
 	fs := cmd.Flags()
-	if !takesText(fs) {
+	hasAllArguments := cmd.ValidateArgs(append(slices.Clone(fs.Args()), "text")) != nil // so no other word was meant as the text
+	if !takesText(fs) || hasAllArguments {
 		return nil
 	}
 	if dash := slices.Index(line, "--"); dash >= 0 {

@@ -23,6 +23,9 @@ var (
 	usesBraces  = lazyregexp.New(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
 
+// emptyMember is a constant: an empty object as the value of a JSON member, such as a script may contain.
+var emptyMember = lazyregexp.New(`"\s*:\s*\[?\{\}`)
+
 // Doubt returns why a command that could run probably does not get its input, or nil.
 func (c Command) Doubt() *Mistake {
 	if c.Placeholder == "" {
@@ -121,6 +124,12 @@ func (c Command) UnreadInput(pattern string) *Mistake {
 		Advice: "to add the item's input as the last argument", Fix: Command{Argv: c.Argv, Placeholder: Usual}.withInput()}
 }
 
+// HasOperand tells whether the program gets an argument that is no option. With one, a command such as "curl URL" may be complete
+// without the item's input.
+func (c Command) HasOperand() bool {
+	return slices.ContainsFunc(c.Argv[programOf(c.Argv)+1:], func(word string) bool { return !strings.HasPrefix(word, "-") })
+}
+
 // suggestFlag returns a Mistake that proposes fix, a command with -I. If fix would itself be refused, the Mistake takes its advice from
 // that refusal.
 func suggestFlag(cause string, fix Command) *Mistake {
@@ -137,6 +146,7 @@ func suggestFlag(cause string, fix Command) *Mistake {
 func (c Command) strayPlaceholder() string {
 	scripts := scriptsOf(c.Argv)
 	for i, word := range c.Argv {
+		word = emptyMember.ReplaceAllString(word, `":null`)
 		match := inputWord.FindStringSubmatch(word)
 		if match == nil {
 			continue

@@ -109,6 +109,7 @@ func TestOnlyACommandThatSeemsToExpectAnArgumentIsRefused(t *testing.T) {
 			"bash -lc echo~$@ sh", `python -c open("{}")`, "sh -c cat~{}|jq~."},
 		false: {"cat", "jq {}", "jq {key}", "xargs -I {} echo {}", "find . -exec ls {} +", `curl -d {"a":{}}`, "python -c a={}", "awk {print~$1}",
 			`sh -c echo~"$(awk~'{print~$1}')"`, `sh -c echo~\$1`, "sh -c f(){~echo~$1;};f~a", "sh -c set~--~a;echo~$1", "sh -c echo~$1 sh a",
+			`sh -c echo~'{"a":{},"b":~[{}]}'|cat`, `sh -c echo~"{\"a\":{}}"`, "sh -c cat|jq~{}", "sh -c find~.~-exec~ls~{}~+", "sh -c ls|xargs~-I~{}~echo~{}",
 			"sh -c echo~${line}~${1:-a}~$RAFTBOARD_KEY"},
 	} {
 		for _, line := range lines {

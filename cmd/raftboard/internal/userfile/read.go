@@ -36,7 +36,8 @@ type Reader struct {
 	stdin   io.Reader   // nil once it is in use
 	waiting atomic.Bool // stdin is open and has not ended
 
-	doubtsStdin bool // the shell's pipe may have changed the input
+	doubtsStdin    bool         // the shell's pipe may have changed the input
+	onQuestionMark func() error // judges an input that may have lost letters in that pipe
 }
 
 // NewReader returns a Reader that stops waiting for stdin when ctx ends.
@@ -88,8 +89,8 @@ func (r *Reader) openStdin() (io.ReadCloser, error) {
 			stdin = io.TeeReader(stdin, &letters)
 		}
 		_, err := io.Copy(in, stdin)
-		if letters.mayHaveLostLetters() {
-			err = errLostLetters
+		if err == nil && letters.mayHaveLostLetters() {
+			err = r.onQuestionMark()
 		}
 		// If the context has ended first, waiting stays set, so that Interrupted reports it.
 		r.waiting.Store(r.ctx.Err() != nil)
@@ -121,7 +122,7 @@ func (r *Reader) StoredText(name string) ([]byte, error) {
 		return data, err
 	}
 	if r.doubtsStdin && name == Standard {
-		return nil, exitcode.Usagef("name a file instead, or first run $OutputEncoding = [Text.UTF8Encoding]::new()", "%v", errAddedMark)
+		return nil, exitcode.Usagef(pipeAsUTF8, "%v", errAddedMark)
 	}
 	return original, nil
 }

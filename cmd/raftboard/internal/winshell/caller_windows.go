@@ -10,6 +10,13 @@ import (
 
 func commandLine() string { return windows.UTF16PtrToString(windows.GetCommandLine()) }
 
+// ConsoleIsUTF8 tells whether the output of a Windows console is in UTF-8.
+func ConsoleIsUTF8() bool {
+	const utf8 = 65001
+	page, _ := windows.GetConsoleOutputCP() // 0 without a console
+	return page == utf8
+}
+
 // caller names the program that started this one. It returns "" if that program has ended or belongs to another user. Such a parent
 // cannot be a shell that waits for this command.
 func caller() shell {

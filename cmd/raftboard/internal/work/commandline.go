@@ -147,8 +147,8 @@ func (l commandLine) refuseDoubts() error {
 		l.command.Argv = slices.Concat(argv[:at], argv[at+1:])
 	}
 	m := l.command.Doubt()
-	if m == nil && !l.has("batch") {
-		m = l.command.UnreadInput(l.pattern)
+	if m == nil && !l.command.HasOperand() {
+		m = l.unreadInput()
 	}
 	if m != nil {
 		cause, advice = m.Cause, m.Advice
@@ -158,6 +158,13 @@ func (l commandLine) refuseDoubts() error {
 	}
 	l.pattern = meantPattern(l.pattern)
 	return exitcode.Usagef(l.withTimeLimit().advise(advice, m), "%s; if you mean that, put the command into a script file", l.a.g.Mask(cause))
+}
+
+func (l commandLine) unreadInput() *itemarg.Mistake {
+	if l.has("batch") {
+		return nil
+	}
+	return l.command.UnreadInput(l.pattern)
 }
 
 // mistakesTimeout tells whether --timeout seems to be meant as a limit on the command.
@@ -172,7 +179,12 @@ func (l commandLine) withTimeLimit() commandLine {
 	return l
 }
 
-func (l commandLine) warnOfTimeout() {
+// warnOfDoubts points out what may be a mistake, but is right for some calls. The job of a schedule, for one, needs no input.
+func (l commandLine) warnOfDoubts() {
+	if m := l.unreadInput(); m != nil {
+		l.a.console.Warn("warning: %s", l.a.g.Mask(m.Cause))
+		l.a.console.Warn("hint: %s", l.advise(m.Advice, m))
+	}
 	if l.mistakesTimeout() {
 		l.a.console.Warn("warning: --timeout limits each call to the board, and does not stop the command")
 		l.a.console.Warn("hint: to limit the command: %s", l.withTimeLimit())

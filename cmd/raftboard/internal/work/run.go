@@ -77,7 +77,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if err != nil {
 				return err
 			}
-			line.warnOfTimeout()
+			line.warnOfDoubts()
 			return a.run(ctx, &f, line, path)
 		}})
 	declareReplace(c.Flags())

@@ -180,7 +180,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			// The board will refuse a bare name that no namespace declares. The hint of that refusal corrects the whole
 			// line, so no warning is needed then.
 			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) {
-				line.warnOfTimeout()
+				line.warnOfDoubts()
 			}
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
