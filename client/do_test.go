@@ -286,7 +286,7 @@ func TestAfterGoodbyePendingCallsAreAnsweredAndNewOnesGoElsewhere(t *testing.T) 
 	})
 }
 
-func TestA257thCallOfALoopWaitsAndAPoolTakesIt(t *testing.T) {
+func TestA257thCallOfALoopWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, "n1:1")
@@ -305,43 +305,20 @@ func TestA257thCallOfALoopWaitsAndAPoolTakesIt(t *testing.T) {
 			return c.routine()
 		})
 		c := s.client(client.Config{}, "n1:1")
-		pool, err := c.Board("default").OpenPool(background(t), 3, client.LoopOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
 		loop := openLoop(t, c, client.LoopOptions{Manual: true})
 		var wg sync.WaitGroup
-		burst := func(n int, pick func() *client.Loop) {
-			for range n {
-				l := pick()
-				wg.Go(func() {
-					ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
-					defer cancel()
-					if _, err := appendTo(ctx, l); err != nil {
-						t.Error(err)
-					}
-				})
-				synctest.Wait()
-			}
+		for range 300 {
+			wg.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+				defer cancel()
+				if _, err := appendTo(ctx, loop); err != nil {
+					t.Error(err)
+				}
+			})
+			synctest.Wait()
 		}
-		burst(300, func() *client.Loop { return loop })
 		if got := most.Load(); got != 256 {
 			t.Errorf("%d calls of one loop in flight, want 256", got)
-		}
-		close(release)
-		wg.Wait()
-
-		release = make(chan struct{})
-		most.Store(0)
-		burst(600, func() *client.Loop {
-			l, err := pool.Loop(context.Background())
-			if err != nil {
-				t.Fatal(err)
-			}
-			return l
-		})
-		if got := most.Load(); got != 600 {
-			t.Errorf("%d calls of a pool in flight, want 600", got)
 		}
 		close(release)
 		wg.Wait()

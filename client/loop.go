@@ -16,7 +16,7 @@ import (
 
 // Loop is one running activity of this principal on one board: what holds leases and
 // gives writes their identity. It is safe for many goroutines; at most 256
-// of its calls are in flight, further ones wait (see Pool). The client renews it until
+// of its calls are in flight, further ones wait. The client renews it until
 // Close, so that it ends only when the process does.
 type Loop struct {
 	writes

@@ -90,10 +90,3 @@ func (w *window) lowest() uint64 {
 	defer w.mu.Unlock()
 	return w.floor
 }
-
-// inFlight counts the seqs between floor and next: what the window has used up.
-func (w *window) inFlight() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return int(w.next - w.floor)
-}

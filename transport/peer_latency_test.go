@@ -37,7 +37,7 @@ func farCluster(t *testing.T, shape clustertest.Shape) *clustertest.Cluster {
 }
 
 func boardAt(t *testing.T, c *clustertest.Cluster, endpoints ...string) *client.Board {
-	cl, err := client.Dial(client.Config{Endpoints: endpoints, As: "ann", Dialer: c.Dialer("ann"), Strict: true})
+	cl, err := client.Dial(client.Config{Endpoints: endpoints, As: "ann", Dialer: c.Dialer("ann")})
 	if err != nil {
 		t.Fatal(err)
 	}

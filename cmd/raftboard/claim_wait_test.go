@@ -196,6 +196,7 @@ func TestWaitingClaimsOfTheGoClient(t *testing.T) {
 		default:
 			return "unknown kind " + claim.kind
 		}
+		res, err = client.SplitOutcome(res, err)
 		if refused, ok := errors.AsType[*client.Error](err); ok {
 			return exitcode.EnumWord(refused.Result.Code.String(), "CODE_")
 		}

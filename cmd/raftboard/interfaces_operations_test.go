@@ -114,18 +114,14 @@ func commandOffer() offer {
 	return o
 }
 
-// goOffer leaves out deprecated methods. An option in Go is a field or a method, so its name says where it is.
+// goOffer lists the methods of the Go client. An option in Go is a field or a method, so its name says where it is.
 func goOffer(t *testing.T) offer {
 	o := offer{column: "Go", options: map[string][]string{}}
 	var methods, fields []string
-	deprecated := submatches(`// Deprecated: .*\n(?://.*\n)*func \(\w+ \*?(\w+\) \w+)`, sourcesOf(t, "client/*.go"))
 	for _, handle := range []any{&client.Board{}, &client.Client{}, &client.Cluster{}, &client.Loop{}, &client.Lease{}} {
 		typ := reflect.TypeOf(handle)
 		for m := range typ.Methods() {
-			// Board and Loop embed the type writes.
-			if owner := typ.Elem().Name(); !slices.Contains(deprecated, owner+") "+m.Name) && !slices.Contains(deprecated, "writes) "+m.Name) {
-				methods = append(methods, strings.TrimPrefix(owner+"."+m.Name, "Board."))
-			}
+			methods = append(methods, strings.TrimPrefix(typ.Elem().Name()+"."+m.Name, "Board."))
 		}
 	}
 	for _, options := range []any{&boardpb.Item{}, &boardpb.Enqueue{}, &boardpb.QueueSet{}, &client.ClaimOptions{}, &client.Done{}} {

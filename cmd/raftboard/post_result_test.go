@@ -21,7 +21,7 @@ func TestRoundTripsFromACompletionToItsResult(t *testing.T) {
 	t.Setenv("RAFTBOARD_PROFILE", "none")
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
-		worker, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "w", Dialer: c.Dialer(c.Members[0].Host), Strict: true})
+		worker, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "w", Dialer: c.Dialer(c.Members[0].Host)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +79,7 @@ func TestAPostInDoubtNamesItsKey(t *testing.T) {
 	t.Setenv("RAFTBOARD_PROFILE", "none")
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
-		ann, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "ann", Dialer: c.Dialer(clustertest.Others), Strict: true})
+		ann, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "ann", Dialer: c.Dialer(clustertest.Others)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -225,7 +225,7 @@ type Demand struct {
 func Valid(h *history.History, a *Order, d Demand) (found []Finding) {
 	met := Sometimes(h, a)
 	for _, s := range d.States {
-		if met[s] == 0 && !outOfReach(h, s) {
+		if met[s] == 0 {
 			found = append(found, invalid("the run met no %s", s))
 		}
 	}

@@ -40,19 +40,6 @@ func steeringStates() []State {
 		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, terms.HeldByBudget, terms.TookTurns}
 }
 
-// outOfReach tells whether a run could not meet a state, because the cluster stayed below the feature level for it. Below that
-// level, the board answers a queue rule with "not_active".
-func outOfReach(h *history.History, s State) bool {
-	answered := func(answer string) bool {
-		return slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.QueueSet && op.Result.Answer == answer })
-	}
-	if s == terms.HeldByBudget || s == terms.TookTurns { // they need feature level 5
-		return answered("not_active") && !slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == terms.ReadBudget })
-	}
-	needsSteering := s == RateOverElection || slices.Contains(steeringStates(), s)
-	return needsSteering && answered("not_active") && !answered("ok")
-}
-
 // rateSlots is the number of time slices into which the board divides the window of a rate. So the board may hold a
 // grant back for one slice longer than the rate demands.
 const rateSlots = 32

@@ -180,24 +180,12 @@ func TestAGrantOutOfTurnIsFound(t *testing.T) {
 	}
 }
 
-func TestAWorkRunWithoutSteeringProvesNothingUnlessTheClusterIsTooOld(t *testing.T) {
-	answered := func(answer string) history.Op {
-		return history.Op{Client: history.Setup, Kind: history.QueueSet, Result: history.Result{Answer: answer}}
-	}
-	for _, c := range []struct {
-		ops     []history.Op
-		invalid bool
-	}{
-		{nil, true},
-		{[]history.Op{answered("not_active")}, false},
-		{[]history.Op{answered("not_active"), answered("ok")}, true},
-	} {
-		h := &history.History{Run: history.Run{Workload: "work", Board: theBoard}, Ops: c.ops}
-		found := check.Valid(h, queueTrace().agreed(t), check.Demanded(h.Run))
-		for _, state := range []check.State{check.CancelWon, check.HeldByLimit, check.HeldByRate, check.HeldForAssignee, check.BlockedAgain} {
-			if slices.ContainsFunc(found, func(f check.Finding) bool { return strings.Contains(f.What, string(state)) }) != c.invalid {
-				t.Errorf("with %v, for %q: %v", c.ops, state, found)
-			}
+func TestAWorkRunWithoutSteeringProvesNothing(t *testing.T) {
+	h := &history.History{Run: history.Run{Workload: "work", Board: theBoard}}
+	found := check.Valid(h, queueTrace().agreed(t), check.Demanded(h.Run))
+	for _, state := range []check.State{check.CancelWon, check.HeldByLimit, check.HeldByRate, check.HeldForAssignee, check.BlockedAgain} {
+		if !slices.ContainsFunc(found, func(f check.Finding) bool { return strings.Contains(f.What, string(state)) }) {
+			t.Errorf("no finding names %q: %v", state, found)
 		}
 	}
 }

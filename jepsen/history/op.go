@@ -41,7 +41,6 @@ const (
 	Fenced    Kind = "fenced"    // a write elsewhere that depends on a lease
 	Release   Kind = "release"
 	Force     Kind = "force_release" // by an operator
-	Unpark    Kind = "unpark"
 
 	ClaimBatch  Kind = "claim_batch"
 	FinishBatch Kind = "finish_batch" // its parts are the leases, each with its generation as the version

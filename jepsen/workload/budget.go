@@ -33,9 +33,7 @@ func (s *script) pay() {
 	// The first round is played to its end even if the load has ended, so that every run has a spent budget. The argument of
 	// goesOn asks for that.
 	for round := 1.0; s.goesOn(round == 1); round++ {
-		if s.setQueue(budgetOf(15*round)).GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-			return
-		}
+		s.setQueue(budgetOf(15 * round))
 		s.paying.Store(true)
 		for s.goesOn(round == 1) && !s.readBudget(s.name, s.c) {
 			fill()

@@ -28,7 +28,6 @@ const (
 	claimWait     = time.Second
 	laneStep      = 600 * time.Millisecond // the longest time that a part of a job takes in a lane, in place of Work.Step
 	moment        = 300 * time.Millisecond // the length of a short delay or time limit
-	levelWithin   = 5 * time.Second        // how long a new cluster may take to reach its feature level
 
 	// dropped is the key suffix of the items that stay cancelled. All others are retried.
 	dropped = "-dropped"
@@ -63,26 +62,8 @@ func lanes() []*lane {
 	}
 }
 
-// awaitSteeringLevel waits for feature level 3, and tells whether the cluster has reached it. It probes with a queue rule that
-// changes nothing, which the board refuses below that level.
-func (s *staff) awaitSteeringLevel() bool {
-	prober := &script{process: &process{staff: s, name: "steerer", c: s.poster, dice: s.env.dice(-3)}}
-	until := time.Now().Add(levelWithin)
-	for prober.setQueue(&boardpb.QueueSet{Pattern: items, Paused: new(false)}).GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-		if time.Now().After(until) || !rest(s.hard, time.Second/2) {
-			return false
-		}
-	}
-	return true
-}
-
 // steer runs the lanes. It returns when their scripts have ended, and leaves their workers at work.
-// A cluster below feature level 3 gets no steering.
 func (s *staff) steer(working context.Context, workers *sync.WaitGroup) {
-	if !s.awaitSteeringLevel() {
-		return
-	}
-	s.steering.Store(true)
 	var scripts sync.WaitGroup
 	defer scripts.Wait()
 	for n, l := range lanes() {

@@ -92,9 +92,8 @@ type staff struct {
 	equip  func(p *process) (between func(context.Context), lay func()) // what else a process does; nil: nothing
 	done   atomic.Int64                                                 // completions that were acknowledged
 
-	steering atomic.Bool  // the cluster's feature level allows it
-	paying   atomic.Bool  // and budgets too
-	lost     atomic.Int64 // when the last call ended that may still add work; 0: none did
+	paying atomic.Bool  // and budgets too
+	lost   atomic.Int64 // when the last call ended that may still add work; 0: none did
 }
 
 // Run implements Workload: the items are posted until the load ends, and Run returns when all
@@ -196,7 +195,7 @@ func (s *staff) awaitAll() {
 	b := s.poster.Board(s.env.Board)
 	for rest(s.hard, time.Second/2) {
 		var cancelled uint64
-		if s.steering.Load() {
+		if s.work.Steered {
 			s.liftRules()
 			queue, _, _ := b.Queue(s.hard, items+dropped, client.ReadOptions{})
 			cancelled = queue.GetCounts().GetCancelled()

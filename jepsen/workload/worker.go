@@ -179,9 +179,9 @@ func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldL
 		next = p.complete(work, lease, p.nextPattern(ctx))
 	case p.step(work) && (due && p.fails || p.dice.IntN(failsOneIn(lease)) == 0):
 		p.fail(work, lease)
-	case p.steering.Load() && p.dice.IntN(postponeOneIn) == 0:
+	case p.work.Steered && p.dice.IntN(postponeOneIn) == 0:
 		p.postpone(work, lease)
-	case p.steering.Load() && p.dice.IntN(raceOneIn) == 0:
+	case p.work.Steered && p.dice.IntN(raceOneIn) == 0:
 		next = p.race(work, lease, p.nextPattern(ctx))
 	default:
 		next = p.complete(work, lease, p.nextPattern(ctx))

@@ -14,7 +14,7 @@ import (
 )
 
 func (f *fixture) dial() *client.Client {
-	c := must(client.Dial(client.Config{Endpoints: f.Addrs(), As: "ann", Dialer: f.Dialer("ann"), Strict: true}))
+	c := must(client.Dial(client.Config{Endpoints: f.Addrs(), As: "ann", Dialer: f.Dialer("ann")}))
 	f.t.Cleanup(func() { _ = c.Close() })
 	return c
 }
