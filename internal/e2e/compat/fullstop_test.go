@@ -85,12 +85,17 @@ func TestEachReleasesLastNodeIsRecovered(t *testing.T) {
 
 func TestEachReleaseWorksWithThisTreeOrIsToldToUpgrade(t *testing.T) {
 	t.Parallel()
-	for node, client := range map[string]string{oldBinary: newBinary, newBinary: oldBinary} {
-		c := startCluster(t, 1, node)
-		if _, err := c.try(client, "append facts/a 1"); !needsFullStop() {
+	// An old node refuses a write with a field that it does not know, so only a worker must be stopped before it begins.
+	for _, mix := range []struct{ node, client, line string }{
+		{oldBinary, newBinary, "work claims/* --until-empty -- cat"},
+		{newBinary, oldBinary, "append facts/a 1"},
+	} {
+		c := startCluster(t, 1, mix.node)
+		c.run(mix.node, "post claims/a 1")
+		if _, err := c.try(mix.client, mix.line); !needsFullStop() {
 			must(t, err)
 		} else if err == nil || !strings.Contains(strings.ToLower(err.Error()), "upgrade") {
-			t.Errorf("a write from %s gives %v, and should be refused with advice", client, err)
+			t.Errorf("%s from %s gives %v, and should be refused with advice", mix.line, mix.client, err)
 		}
 	}
 }
