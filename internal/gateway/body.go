@@ -31,7 +31,8 @@ func (room *bodyRoom) serveBuffered(w http.ResponseWriter, r *http.Request, serv
 		return
 	}
 	body, reserved, err := room.read(w, r)
-	defer room.held.Release(reserved)
+	held := &heldBody{room: room, reserved: reserved}
+	defer held.release()
 	if r.ContentLength > maxBodyBytes || len(body) > maxBodyBytes {
 		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "body", Got: uint64(max(r.ContentLength, 0)), Limit: maxBodyBytes,
 			Message: fmt.Sprintf("the body is larger than %d bytes", maxBodyBytes), Hint: "split it over several requests, or send a file with POST /uploads"})
@@ -50,14 +51,13 @@ func (room *bodyRoom) serveBuffered(w http.ResponseWriter, r *http.Request, serv
 		return
 	}
 	if len(body) > smallBodyBytes {
-		done, err := room.awaitTurn(r.Context(), len(body), values)
-		if err != nil {
+		if held.endTurn, err = room.awaitTurn(r.Context(), len(body), values); err != nil {
 			refuseUnreadable(w, r, len(body), errNoRoom)
 			return
 		}
-		defer done()
 	}
-	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	held.Reset(body)
+	r.Body, r.ContentLength = held, int64(len(body))
 	serve()
 }
 

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
 	"net/http"
 	"sync"
@@ -39,6 +40,28 @@ func newBodyRoom() *bodyRoom {
 	return &bodyRoom{held: semaphore.NewWeighted(heldBytes), decoded: semaphore.NewWeighted(decodedBytes), arriving: map[*arrival]bool{}}
 }
 
+// A heldBody is a body in memory. A handler that goes on to wait closes it first, which gives its room to other requests.
+type heldBody struct {
+	bytes.Reader
+	room     *bodyRoom
+	reserved int64
+	endTurn  func() // nil if it has no turn to be decoded
+}
+
+func (b *heldBody) Close() error {
+	b.release()
+	return nil
+}
+
+func (b *heldBody) release() {
+	b.Reset(nil)
+	b.room.held.Release(b.reserved)
+	b.reserved = 0
+	if b.endTurn != nil {
+		b.endTurn()
+	}
+}
+
 // An arrival is a body that has its room, and is being read.
 type arrival struct {
 	*pacedBody
@@ -57,14 +80,14 @@ func (a *arrival) Read(p []byte) (int, error) {
 }
 
 // reserve tells whether it got room for a body. If there is none, the slowest sender loses its own.
-func (r *bodyRoom) reserve(ctx context.Context, bytes int64) bool {
-	if r.held.TryAcquire(bytes) {
+func (r *bodyRoom) reserve(ctx context.Context, size int64) bool {
+	if r.held.TryAcquire(size) {
 		return true
 	}
 	r.cutSlowest()
 	ctx, cancel := context.WithTimeout(ctx, roomWait)
 	defer cancel()
-	return r.held.Acquire(ctx, bytes) == nil
+	return r.held.Acquire(ctx, size) == nil
 }
 
 // cutSlowest spares the bodies that have got furthest, so that some of many slow senders finish.
@@ -98,9 +121,9 @@ func (r *bodyRoom) track(body *pacedBody) (a *arrival, arrived func()) {
 }
 
 // awaitTurn waits until a body may be decoded. It fails only if the request ends first.
-func (r *bodyRoom) awaitTurn(ctx context.Context, bytes, values int) (done func(), _ error) {
+func (r *bodyRoom) awaitTurn(ctx context.Context, size, values int) (done func(), _ error) {
 	// Beyond that number, the values are either refused or stored without being decoded.
-	weight := int64(bytes + valueBytes*min(values, jsonscan.MaxToolValues))
+	weight := int64(size + valueBytes*min(values, jsonscan.MaxToolValues))
 	if err := r.decoded.Acquire(ctx, weight); err != nil {
 		return nil, err
 	}

@@ -49,7 +49,11 @@ func postAndAwait(q *request, in *struct {
 	}
 	generated, _ := posted.Get("key").(string)
 	rev, _ := posted.Get("rev").(uint64) // absent if the item was there already
-	answer, err := q.awaitResult(cmp.Or(in.Key, generated), rev, in.WaitMs)
+	key := cmp.Or(in.Key, generated)
+	// Posts that kept their bodies while they wait would leave the node no room for the results that they wait for.
+	in.itemsToPost, q.body = itemsToPost{}, []byte{}
+	_ = q.r.Body.Close() // it is in memory
+	answer, err := q.awaitResult(key, rev, in.WaitMs)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package httpapi_test
 
 import (
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,5 +74,25 @@ func TestRoundTripsFromACompletionToItsResult(t *testing.T) {
 		if t.Logf("at most %.2f round trips", most); most < 0.4 || most > 0.6 {
 			t.Error("want half a round trip")
 		}
+	})
+}
+
+func TestPostsThatWaitLeaveRoomForTheirResults(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const posts = 70 // together they are larger than the room for bodies
+		text := `"` + strings.Repeat("x", 500_000) + `"`
+		var waiting sync.WaitGroup
+		for i := range posts {
+			waiting.Go(func() {
+				answer := c.open("POST /items", fmt.Sprintf(`{"key":"claims/%d","value":%s,"result":true,"wait_ms":60000}`, i, text))
+				if _ = answer.Body.Close(); answer.StatusCode != 409 {
+					t.Errorf("a post that nobody serves got %s", answer.Status)
+				}
+			})
+		}
+		time.Sleep(30 * time.Second)
+		c.promptly(200, c.call(200, "POST /claims", `{"key":"claims/other"}`).leaseRoute("complete"), `{"result":`+text+`}`)
+		waiting.Wait()
 	})
 }
