@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"slices"
 
 	"raftboard/internal/system/lazyregexp"
@@ -12,14 +13,15 @@ var nameHeader = lazyregexp.New(`^(X-)?(Raftboard-|Board-)?(As|Agent|Author|Acto
 // proxyHeader is a constant: those of them that a proxy may add by itself.
 var proxyHeader = lazyregexp.New(`^(X-)?(User|Name|Principal)(-Id|-Name)?$`)
 
-// needsName is a constant: the everyday routes for which the caller's name matters.
-var needsName = []string{"setKey", "appendItem", "postItems", "claim", "sendMessage", "readInbox"}
+// notesNameHeader is a constant: the everyday routes whose answer points out a header that may be a proxy's.
+var notesNameHeader = []string{"setKey", "appendItem", "postItems", "claim", "sendMessage", "readInbox"}
 
 // unknownNameHeaders lists the headers that seem to name a caller who would act as guest.
 func (q *request) unknownNameHeaders() (headers []string) {
 	hasName := q.r.Header.Get("Authorization") != "" || q.r.Header.Get("Raftboard-As") != "" || q.r.Header.Get(headerAgent) != ""
 	hasCertificate := q.r.TLS != nil && len(q.r.TLS.PeerCertificates) > 0
-	if hasName || hasCertificate || !slices.Contains(needsName, q.endpoint.id) {
+	needsName := q.endpoint.method != http.MethodGet || q.endpoint.id == "readInbox"
+	if hasName || hasCertificate || !needsName {
 		return nil
 	}
 	for header := range q.r.Header {
@@ -43,7 +45,7 @@ func (q *request) refuseNameHeader() error {
 
 // noteOnNameHeader is for a header that may come from a proxy, whose users do mean to act as guest.
 func (q *request) noteOnNameHeader() string {
-	if headers := q.unknownNameHeaders(); len(headers) > 0 {
+	if headers := q.unknownNameHeaders(); len(headers) > 0 && slices.Contains(notesNameHeader, q.endpoint.id) {
 		return "the header " + headers[0] + " is ignored, so you act as guest; send your name in " + headerAgent
 	}
 	return ""

@@ -150,6 +150,9 @@ func TestAGuessedHeaderOrFormIsPointedOut(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.call(400, "POST /append/facts/a", "1", "X-Agent: dave").want(`{"field":"X-Agent","hint":"~Raftboard-Agent"}`)
+		c.call(400, "POST /txn", `{"ops":[{"append":{"key":"facts/a","value":1}}]}`, "X-Agent: dave").want(`{"field":"X-Agent"}`)
+		c.call(400, "POST /tools/bb_append", `{"key":"facts/a","content":"1","summary":"1"}`, "X-Agent: dave").want(`{"field":"X-Agent"}`)
+		c.call(200, "GET /counts", "", "X-Agent: dave")
 		c.call(200, "POST /append/facts/a", "1", "X-Agent: dave", "Raftboard-Agent: dave").want(`{"header_note":null}`)
 		for _, call := range [][2]string{{"PUT /keys/draft", "1"}, {"POST /items", `{"to":"claims","value":1}`}, {"POST /claims", `{"next":"claims/*"}`},
 			{"POST /inbox", `{"to":"ann","text":"hi"}`}, {"GET /inbox", ""}} {
