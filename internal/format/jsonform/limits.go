@@ -47,8 +47,7 @@ func Limits() []Limit {
 	}
 }
 
-// AttachmentLimits lists the limits of attachments. Unlike those of Limits, they stay absent from settings that do not name
-// them, because a cluster below feature level 4 would refuse those settings.
+// AttachmentLimits lists the limits of attachments. Unlike those of Limits, they stay absent from settings that do not name them.
 func AttachmentLimits() []Limit {
 	type s = boardpb.BoardSettings
 	return []Limit{
@@ -63,9 +62,16 @@ func AttachmentLimits() []Limit {
 
 // OptionalLimits lists all limits that stay absent from settings that do not name them.
 func OptionalLimits() []Limit {
-	return append(AttachmentLimits(), Limit{"max_rounds", 0, math.MaxUint32,
-		func(b *boardpb.BoardSettings) uint64 { return uint64(b.GetMaxRounds()) },
+	return append(AttachmentLimits(), Limit{"max_rounds", 0, math.MaxUint32, maxRounds,
 		func(b *boardpb.BoardSettings, n uint64) { b.MaxRounds = new(uint32(n)) }})
+}
+
+// maxRounds fills in the default itself, because here 0 means no limit.
+func maxRounds(s *boardpb.BoardSettings) uint64 {
+	if s == nil || s.MaxRounds == nil {
+		return boardpb.DefaultRounds
+	}
+	return uint64(*s.MaxRounds)
 }
 
 // filesOf returns the settings of a board's files, and creates them if there are none.
@@ -104,8 +110,11 @@ func numbersObject(s *boardpb.BoardSettings) (o Object) {
 	for _, one := range Limits() {
 		o.Add(one.Name, one.Get(s))
 	}
-	for _, one := range OptionalLimits() {
+	for _, one := range AttachmentLimits() {
 		o.AddSet(one.Name, one.Get(s))
+	}
+	if s != nil && s.MaxRounds != nil {
+		o.Add("max_rounds", maxRounds(s))
 	}
 	return o
 }

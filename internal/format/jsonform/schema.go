@@ -42,7 +42,7 @@ type Schema struct {
 	MaxItemAttachmentBytes  *units.Bytes `json:"max_item_attachment_bytes" yaml:"max_item_attachment_bytes" doc:"Of the files of one version. 0 is the default. If it is absent, it stays as it is."`
 	MaxBoardAttachmentBytes *units.Bytes `json:"max_board_attachment_bytes" yaml:"max_board_attachment_bytes" doc:"Of all different attached files. 0 is the default. If it is absent, it stays as it is."`
 
-	MaxRounds *uint32 `json:"max_rounds" yaml:"max_rounds" doc:"Park an item when jobs send its result back more often than this, which is 8 on a new board. 0 is no limit. If it is absent, it stays as it is."`
+	MaxRounds *uint32 `json:"max_rounds" yaml:"max_rounds" doc:"Park an item when jobs send its result back more often than this, which is 8 by default. 0 is no limit. If it is absent, it stays as it is."`
 }
 
 type schemaNamespace struct {

@@ -66,3 +66,13 @@ func TestAForkSaysThatItsSchedulesArePaused(t *testing.T) {
 		c.call(200, "POST /fork", `{"to":"copy"}`).want(`{"warning":"~nightly is paused"}`)
 	})
 }
+
+func TestSettingsTellNoLimitOfRoundsFromTheDefault(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /append/facts/a", "1")
+		c.call(200, "GET /settings", "").want(`{"max_rounds":null}`)
+		c.call(200, "PUT /settings", `{"max_rounds":0,"settings_version":1}`)
+		c.call(200, "GET /settings", "").want(`{"max_rounds":0}`)
+	})
+}
