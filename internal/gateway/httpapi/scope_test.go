@@ -18,7 +18,7 @@ import (
 )
 
 // The two boards of this test are the same within claims/red/**. What differs is marked by the parameter busy. The reads come from
-// the route table and the catalog of tools, so a new one is asked too.
+// the route table and the catalog of tools, so a new one is asked too. It fails the test until it gets a real answer.
 func TestALimitedTokenLearnsNothingOfOtherKeys(t *testing.T) {
 	t.Parallel()
 	for _, level := range []uint32{state.Level6, 0} {
@@ -37,7 +37,8 @@ func TestALimitedTokenLearnsNothingOfOtherKeys(t *testing.T) {
 			// Equal refusals would prove nothing, so red must see its own.
 			own := map[string]string{"GET /logs?key=claims/red/alone": "red's own", "GET /logs?key=claims/red/pair-1": "red's pair",
 				"GET /logs?key=claims/red/batched": `"log_withheld":true`, "GET /counts?": `"pattern":"claims/red/**"`, "GET /triggers?": "from-red",
-				"GET /why/claims/red/needs?": "claims/blue/need", "GET /queues?": `"max_running":100`}
+				"GET /why/claims/red/needs?": "claims/blue/need", "GET /queues?": `"max_running":100`,
+				postedReads["claim"][0]: `"field":"budget"`}
 			for read, want := range own {
 				if !strings.Contains(busy[read], want) {
 					t.Errorf("%s lacks %s: %s", read, want, busy[read])
@@ -51,12 +52,13 @@ func TestALimitedTokenLearnsNothingOfOtherKeys(t *testing.T) {
 }
 
 // constant: the items of red, and one that does not exist.
-var redKeys = []string{"alone", "pair-1", "for-all", "batched", "copied", "linked", "needs", "after", "after-all", "fed", "parent", "needed", "ready", "none"}
+var redKeys = []string{"alone", "pair-1", "for-all", "batched", "copied", "linked", "needs", "after", "after-all", "fed", "parent", "needed", "ready",
+	"capped", "done", "none"}
 
 // sharedFigures is a constant: what all users of a board see, which is its revision, its clock and its room, and what is random.
 var sharedFigures = regexp.MustCompile(`"(rev|news_rev|last_rev|to_rev|posted_before|applied|commit|digest_index|last_log|t_ms|\w+_t_ms|\w+_in_ms|` +
 	`(max|board|largest_board|budget|disk|memory|used|state|log|disk_free)_bytes)":\d+|"bytes":\d{5,}|since=\d+|` +
-	`"(incarnation|cursor|id|cluster_id|node_id|credential|lease|loop|idempotency_key|version|digest|location)":"[^"]*"|(loop|lease:|credential|board_view|at rev) [\w.~-]+`)
+	`"(incarnation|cursor|id|cluster_id|node_id|credential|lease|loop|idempotency_key|version|digest|location)":"[^"]*"|(loop|lease:|credential|board_view|at rev) [\w.~-]+|l-[0-9a-f]{16}`)
 
 func answersToRed(t *testing.T, level uint32, busy bool) map[string]string {
 	answers := map[string]string{}
@@ -72,11 +74,21 @@ func answersToRed(t *testing.T, level uint32, busy bool) map[string]string {
 		red := login("red", `"roles":["worker","orchestrator","supervisor"],"keys":["claims/red/**"]`)
 		fillForTwoTeams(login("boss", `"roles":["worker","orchestrator"]`), red, busy)
 		held := red.call(200, "GET /claims?pattern=claims/red/mine", "")
-		for _, read := range slices.Concat(everyRouteRead(t), everyToolRead(t)) {
-			line, body, _ := strings.Cut(strings.NewReplacer("LEASE", held.text("claims.0.lease"), "LOOP", held.text("claims.0.loop")).Replace(read), "\n")
-			sleepToNext(100 * time.Millisecond)
-			answer := red.call(0, line, body)
-			answers[read] = fmt.Sprint(answer.StatusCode, " ", sharedFigures.ReplaceAllString(answer.body, "…"))
+		names := strings.NewReplacer("LEASE", held.text("claims.0.lease"), "LOOP", held.text("claims.0.loop"))
+		reads := everyRouteRead(t)
+		maps.Copy(reads, everyToolRead(t))
+		for _, name := range slices.Sorted(maps.Keys(reads)) {
+			isAnswered := false
+			for _, read := range slices.Compact(slices.Sorted(slices.Values(reads[name]))) {
+				line, body, _ := strings.Cut(names.Replace(read), "\n")
+				sleepToNext(100 * time.Millisecond)
+				answer := red.call(0, line, body, "Raftboard-Agent: red")
+				answers[read] = fmt.Sprint(answer.StatusCode, " ", sharedFigures.ReplaceAllString(answer.body, "…"))
+				isAnswered = isAnswered || slices.Contains([]int{200, 403, 409}, answer.StatusCode)
+			}
+			if !isAnswered {
+				t.Errorf("%s finds nothing or is malformed each time; add to sampleValues or to the board", name)
+			}
 		}
 	})
 	return answers
@@ -107,7 +119,17 @@ func fillForTwoTeams(c, red *session, busy bool) {
 	post("red/after", `,"after":["claims/blue/first"]`)
 	post("red/after-all", `,"after":["claims/blue/part/*"]`)
 	post("red/fed", `,"after":["claims/red/made-*"]`)
-	red.call(200, "POST /claims", `{"key":"claims/red/mine","ttl_ms":3600000}`)
+	post("red/done", ","+c.upload("w", "task"))
+	c.call(200, c.with("Raftboard-Attachments: true").call(200, "POST /claims", `{"key":"claims/red/done"}`).leaseRoute("complete"), `{}`)
+	mine := red.call(200, "POST /claims", `{"key":"claims/red/mine","ttl_ms":3600000}`)
+	red.call(200, mine.leaseRoute("wait"), `{"name":"w","keys":["claims/red/done"]}`)
+
+	// Blue overdraws a budget that holds red back too, and by more if it is busy.
+	c.call(200, "POST /queues", `{"pattern":"claims/*/capped","budget":"usd=1"}`)
+	post("red/capped", "")
+	cost := map[bool]int{false: 2, true: 3}[busy]
+	c.call(200, claim("", "blue/capped").leaseRoute("complete"), fmt.Sprintf(`{"report":{"counts":{"usd":%d}}}`, cost))
+
 	c.call(200, claim(worker("a", "claims/red/**"), "red/alone").leaseRoute("report"), `{"log":"red's own"}`)
 	c.call(200, claim(worker("b", "claims/**"), "red/for-all").leaseRoute("report"), `{"log":"one job"}`)
 	pair := worker("c", "claims/red/**")
@@ -151,7 +173,8 @@ func fillForTwoTeams(c, red *session, busy bool) {
 var sampleValues = map[string][]string{
 	"pattern": {"claims/red/**", "claims/red/made-*", "claims/**"}, "prefix": {"claims/red"}, "text": {"task"}, "about": {"task"}, "query": {"task"},
 	"lease": {"LEASE"}, "id": {"LOOP"}, "loop": {"LOOP"}, "feeders": {"0"}, "from_rev": {"0"}, "from": {"0"}, "after_rev": {"0"}, "name": {"w"},
-	"phase": {"p"}, "path": {"a"}, "sequence": {"1"}, "version_read": {"1"}, "board": {"default"},
+	"phase": {"p"}, "path": {"/shared_memory/a", "shared_memory/a"}, "sequence": {"1"}, "version_read": {"1"}, "board": {"default"},
+	"patterns": {"claims/red/**", "claims/**"}, "watch": {"lease:claims/red/**", "lease:claims/**"}, "holder": {"boss"},
 }
 
 func samplesOf(name string) (values []string) {
@@ -214,15 +237,46 @@ func valuesFor(name string, isFlag bool, enum []any) []string {
 	return values
 }
 
-func everyRouteRead(t *testing.T) []string {
-	reads := []string{"POST /claims/ended\n" + `{"leases":["LEASE"]}`}
+// postedReads is a constant: the routes that read although they are no GET. A refused claim is one, because it describes the queue.
+var postedReads = map[string][]string{
+	"claim": {"POST /claims\n" + `{"key":"claims/red/capped"}`, "POST /claims\n" + `{"next":"claims/red/capped"}`,
+		"POST /claims\n" + `{"key":"claims/red/needs"}`, "POST /claims\n" + `{"key":"claims/red/after-all"}`, "POST /claims\n" + `{"next":"claims/red/fed"}`},
+	"claimBatch":       {"POST /claims/batch\n" + `{"next":"claims/red/capped","count":2}`},
+	"claudeCodeHook":   {"POST /hooks/claude-code\n" + `{"hook_event_name":"PostToolBatch"}`},
+	"listEndedClaims":  {"POST /claims/ended\n" + `{"leases":["LEASE"]}`},
+	"runMemoryCommand": {"POST /memory\n" + `{"command":"view","path":"/shared_memory"}`},
+	"runTool":          {"POST /tools/bb_claim\n" + `{"next":"claims/red/capped"}`},
+	"takeNotice":       {"POST /notice"},
+	"waitForNews":      {"POST /wait\n" + `{"watch":["lease:claims/red/**"],"after_rev":1}`, "POST /wait\n" + `{"watch":["lease:claims/**"],"after_rev":1}`},
+}
+
+// writeRoutes is a constant: all other routes that are no GET.
+var writeRoutes = strings.Fields(`acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems closeBoard
+	closeLoop compactBoard completeClaim completePhase createBoard createInvitation createToken definePhases deleteBoard
+	deleteKey dropWatermark editItems endMember failClaim finishBatch forgetLanes forkBoard importWatermarks invalidateRecord
+	keepFailedFiles lockPaths lockPhase markRead notePresent openLoop pauseSchedule postDigest postItems postMessage purgeItems
+	putAttachment releaseClaim releaseItems releasePathLock removeTrigger renewBatch renewClaim renewLoop renewPathLock
+	renewPhase reopenPhase replaceSettings reportBatch reportClaim reportConflict resolveConflict resumeSchedule retryItems
+	revokeToken runTxn sendMessage setDiskBudget setKey setMemoryBudget setQueueRule settleConflict startMember stepDown
+	storeSteps unlockPaths unlockPhase uploadAttachment waitFor writePhase`)
+
+// everyRouteRead lists the requests for each route. A body follows its request after a line break.
+func everyRouteRead(t *testing.T) map[string][]string {
+	reads := maps.Clone(postedReads)
 	for _, op := range operations {
+		id := op.Operation.OperationID
+		if op.Method != "GET" && postedReads[id] == nil && !slices.Contains(writeRoutes, id) {
+			t.Errorf("add %s to postedReads or to writeRoutes", id)
+		}
 		if op.Method != "GET" || op.Path == "/openapi.json" || op.Path == "/" {
 			continue
 		}
 		var parameters []parameter
 		for _, p := range slices.Concat(op.PathItem.Parameters, op.Operation.Parameters) {
 			if schema := p.Value.Schema.Value; p.Value.In != "header" && p.Value.Name != "stale" {
+				if schema.Items != nil { // a list gets each of its words alone
+					schema = schema.Items.Value
+				}
 				parameters = append(parameters, parameter{p.Value.Name, p.Value.Required, valuesFor(p.Value.Name, schema.Type.Is("boolean"), schema.Enum)})
 			}
 		}
@@ -238,14 +292,14 @@ func everyRouteRead(t *testing.T) []string {
 			if below, found := strings.CutPrefix(path, "/v1/boards/default/"); found {
 				path = "/" + below
 			}
-			reads = append(reads, "GET "+path+"?"+strings.ReplaceAll(query.Encode(), "%2F", "/"))
+			reads[id] = append(reads[id], "GET "+path+"?"+strings.ReplaceAll(query.Encode(), "%2F", "/"))
 		}
 	}
-	slices.Sort(reads)
-	return slices.Compact(reads)
+	return reads
 }
 
-func everyToolRead(t *testing.T) (reads []string) {
+func everyToolRead(t *testing.T) map[string][]string {
+	reads := map[string][]string{}
 	set, err := toolset.NewCatalog().Select("all")
 	must(t, err)
 	for _, tool := range set.Tools() {
@@ -278,9 +332,8 @@ func everyToolRead(t *testing.T) (reads []string) {
 			}
 			body, err := json.Marshal(input)
 			must(t, err)
-			reads = append(reads, "POST /tools/"+tool.Name+"\n"+string(body))
+			reads[tool.Name] = append(reads[tool.Name], "POST /tools/"+tool.Name+"\n"+string(body))
 		}
 	}
-	slices.Sort(reads)
-	return slices.Compact(reads)
+	return reads
 }
