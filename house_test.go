@@ -399,8 +399,9 @@ func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 			continue
 		}
 		virtual := strings.Contains(s.text, "synctest") || strings.Contains(s.text, "clustertest") || strings.Contains(s.text, "nodetest")
-		// The tests of these two packages get their cluster from a helper, which starts it on virtual time.
-		virtual = virtual || strings.HasPrefix(s.path, "internal/gateway/httpapi/") || strings.HasPrefix(s.path, "internal/gateway/toolset/")
+		// In these two packages, the helpers run, runCluster and runWithTLS start a cluster on virtual time.
+		hasHelpers := strings.HasPrefix(s.path, "internal/gateway/httpapi/") || strings.HasPrefix(s.path, "internal/gateway/toolset/")
+		virtual = virtual || hasHelpers && regexp.MustCompile(`\trun(Cluster|WithTLS)?\(t, `).MatchString(s.text)
 		if strings.Contains(s.text, "time.Sleep(") && !virtual {
 			t.Errorf("%s sleeps outside virtual time", s.path)
 		}
