@@ -23,8 +23,7 @@ func Room(r *wirepb.Room) Object {
 	return o
 }
 
-// diskRoom describes what a board can still take if the cluster has a disk budget. The member budget_bytes of Room is then
-// only an estimate for older clients.
+// diskRoom describes what a board can still take if the cluster has a disk budget.
 func diskRoom(r *wirepb.Room) Object {
 	return Obj("disk_bytes", r.GetDiskBytes(), "memory_bytes", r.GetMemoryBytes(),
 		"large_value_bytes", r.GetLargeValueBytes(), "reference_bytes", r.GetReferenceBytes())

@@ -53,7 +53,7 @@ async function loadAsks(get, me, previous) {
   return { mine, others, restsUntil: performance.now() + all.length * REST_MS_PER_ROW };
 }
 
-/** @param {Pick<Session, "me" | "counts" | "cluster">} session @returns {Loaded<Asks>} */
+/** @param {Pick<Session, "me" | "counts">} session @returns {Loaded<Asks>} */
 export function useAsks(session) {
   const readable = Boolean(session.me) && hasWorkQueue(session);
   const none = { mine: [], others: [], restsUntil: 0 };

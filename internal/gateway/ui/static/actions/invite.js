@@ -13,7 +13,7 @@ const ROLES = {
   observer: "Only reads.",
   worker: "Posts and works on items, and writes keys and messages.",
   orchestrator: "A worker who steers all items, queues and phases.",
-  supervisor: "A worker who settles conflicts and unparks items.",
+  supervisor: "A worker who settles conflicts and retries parked items.",
   digester: "A worker who posts digests of the transcript.",
   operator: "A worker who manages nodes, boards, queues and access.",
   backup: "Reads, saves snapshots and lists tokens.",
