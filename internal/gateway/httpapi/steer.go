@@ -14,6 +14,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
@@ -142,8 +143,10 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		return nil, partlyDone(err, !in.DryRun && (replayed || changedSome))
 	}
 	replayed = replayed || q.replay.Happened()
-	if err := refuseIfPartial(q, total, replayed); err != nil && !in.DryRun {
-		return nil, err
+	if !in.DryRun {
+		if err := refuseIfPartial(q, total, lease.NoItems(q.r.Context(), q.board, in.Keys, total.Changed), replayed); err != nil {
+			return nil, err
+		}
 	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {

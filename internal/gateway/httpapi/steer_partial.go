@@ -23,7 +23,7 @@ type partialError struct {
 func (e partialError) Unwrap() error { return e.error }
 
 // refuseIfPartial returns an error if a cancel, retry or edit has left out selected items, so that `curl -f` fails.
-func refuseIfPartial(q *request, total client.Steered, replayed bool) error {
+func refuseIfPartial(q *request, total client.Steered, noItems []string, replayed bool) error {
 	var reasons []string
 	left := uint64(0)
 	note := func(count uint64, why string) {
@@ -32,7 +32,8 @@ func refuseIfPartial(q *request, total client.Steered, replayed bool) error {
 			reasons = append(reasons, why)
 		}
 	}
-	note(total.Forbidden, "only their poster, an orchestrator or an operator may change them")
+	note(total.Forbidden, "only their poster, an orchestrator or an operator may change them, with a token that covers them")
+	note(uint64(len(noItems)), fmt.Sprintf("there are no such items as %.200q", noItems[:min(len(noItems), 3)]))
 	note(total.Skipped, "they have lost their input or a prerequisite, would wait for themselves, or exceed max_rounds")
 	if q.endpoint.id == "editItems" { // a cancel counts the leases that it has ended
 		note(total.Held, "they are held, so edit them once their attempts end")

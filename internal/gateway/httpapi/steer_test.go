@@ -128,6 +128,17 @@ func TestEditChangesOnlyWhatItNames(t *testing.T) {
 	})
 }
 
+func TestAMistypedKeyInAListIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":1},{"key":"claims/b","value":1}]}`)
+		c.call(409, "POST /items/cancel", `{"keys":["claims/a","claims/bb"]}`).want(`{"field":"left_alone","changed":1,"hint":"~claims/bb"}`)
+		c.call(200, "POST /items/cancel", `{"keys":["claims/a","claims/b"]}`).want(`{"changed":1}`)
+		c.call(409, "POST /tools/bb_steer", `{"action":"retry","keys":["claims/a","claims/bb"]}`).want(`{"text":"~sent 1 item back"}`)
+		c.call(200, "POST /tools/bb_steer", `{"action":"retry","keys":["claims/a","claims/b"]}`)
+	})
+}
+
 func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {

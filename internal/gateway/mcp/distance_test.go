@@ -49,13 +49,17 @@ func TestRoundTripsOfEachTool(t *testing.T) {
 		items, keys := manyItems("claims/a", 20)
 		takes(2, "bb_post", args{"items": items}, "posted 20")
 		takes(2, "bb_post", args{"items": []args{{"key": "claims/z", "text": "t", "needs": keys, "for": "bob"}}}, "posted 1.*not here now")
+		for _, item := range items {
+			item["priority"] = 5
+		}
+		takes(3, "bb_post", args{"items": items}, "posted 0")
 		takes(1, "bb_read", args{"key": keys[0]}, ".*claims/a0")
 		takes(1, "bb_list", nil, ".*claims/a0")
 		takes(1, "bb_claims", nil, "20 ready")
 		takes(2, "bb_view", nil, "Others")
 		lease := takes(1, "bb_claim", args{"key": keys[0]}, granted)
 		takes(2, "bb_claims", nil, ".*you hold claims/a0")
-		takes(2, "bb_lock", args{"paths": []string{"a.go"}}, "locked")
+		takes(2, "bb_lock", args{"paths": []string{"./a.go"}}, "locked")
 		takes(3, "bb_finish", args{"lease": lease, "action": "save", "content": "x"}, "saved")
 		takes(1, "bb_finish", args{"lease": lease, "action": "complete", "content": "x"}, "completed")
 		takes(2, "bb_read", args{"key": keys[0]}, ".*is done by ann.*Its task was")
@@ -120,7 +124,7 @@ func TestAFarBridgeToAWideClusterGetsWholeAnswers(t *testing.T) {
 		h.call("bb_claim", args{"key": "claims/a", "ttl": 3}, "claimed.*with the lease.$")
 		_, keys := manyItems("claims/b", 16)
 		h.call("bb_claim", args{"keys": keys, "wait": 5}, granted)
-		h.call("bb_lock", args{"paths": []string{"a.go"}}, "locked")
+		h.call("bb_lock", args{"paths": []string{"./a.go"}}, "locked")
 		near.call(hook, edit("Edit", "a.go"), denied)
 		time.Sleep(10 * time.Second)
 		h.call("bb_claims", nil, "0 ready, 17 held")

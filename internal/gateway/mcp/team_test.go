@@ -24,9 +24,9 @@ func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
 		lead := connect(t, &sdk.StreamableClientTransport{Endpoint: c.URL(c.Follower()) + "/mcp", HTTPClient: c.HTTP})
 		worker, _ := startBridge(t, c, "")
 		lead.call("bb_post", args{"items": []args{{"key": "claims/b", "text": "t", "needs": []string{"claims/a"}}, {"key": "claims/a", "text": "t"}}}, "posted 2 items")
-		worker.call("bb_lock", args{"paths": []string{"go.mod"}}, "locked 1 path, renewed for you")
+		worker.call("bb_lock", args{"paths": []string{"./go.mod"}}, "locked 1 path, renewed for you")
 		worker.call("bb_claim", args{"next": "claims/*"}, granted)
-		worker.call("bb_lock", args{"paths": []string{"doc.go"}}, "locked 1 path until your claim of claims/a ends")
+		worker.call("bb_lock", args{"paths": []string{"./doc.go"}}, "locked 1 path until your claim of claims/a ends")
 		time.Sleep(3 * time.Minute)
 		lead.call("bb_claims", nil, `.*working, holds claims/a.*"src/doc.go" held by \S+ for claims/a.*"src/go.mod" held`)
 

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/lazyregexp"
@@ -228,7 +229,7 @@ func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wir
 		_, items, err = keyOutcomes(ctx, r.b, claimsInput{Keys: r.in.Keys, After: key})
 		return items, "", err
 	}
-	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: keysPerRead}, client.ReadOptions{})
+	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: lease.KeysPerRead}, client.ReadOptions{})
 	return page.GetItems(), page.GetNext(), err
 }
 
@@ -243,7 +244,7 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	for _, e := range events {
 		keys = append(keys, e.Key)
 	}
-	found, err := itemsByKey(ctx, r.b, keys)
+	found, err := lease.ItemsByKey(ctx, r.b, keys)
 	for _, e := range events {
 		item, status := found[e.Key], endingStatuses[e.Kind]
 		sameAttempt := item.GetStatus() == status && item.Generation == e.Generation

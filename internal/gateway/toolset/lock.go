@@ -93,6 +93,11 @@ func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
 			paths = append(paths, path)
 			continue
 		}
+		if !in.Unlock {
+			if err := a.refuseBareName(path); err != nil {
+				return nil, err
+			}
+		}
 		paths = append(paths, workpath.Names(a.Dir, path)...)
 		// The board's answers show paths from the top. A model may have copied such a path, or may mean a new
 		// directory below its working directory. We cannot tell which, so we take both.
@@ -101,6 +106,22 @@ func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
 		}
 	}
 	return paths, nil
+}
+
+// refuseBareName refuses a path such as "deploy" in a subdirectory that has no such file. An agent elsewhere in the work tree
+// would get another lock for the same name.
+func (a *Agent) refuseBareName(path string) error {
+	slashed, here := filepath.ToSlash(path), workpath.Resolve(a.Dir, ".")
+	first, _, _ := strings.Cut(slashed, "/")
+	if here == "." || !filepath.IsLocal(path) || a.hasFile(first) {
+		return nil
+	}
+	_, repeatsDir := workpath.RepeatsDir(a.Dir, path)
+	if _, fromTop := workpath.OnlyFromTop(a.Dir, path); repeatsDir || fromTop {
+		return nil
+	}
+	return badInput("your working directory has no %.200q; write %.200q for a new file there, or %.200q for a path from the repository's top",
+		first, "./"+slashed, strings.Repeat("../", 1+strings.Count(here, "/"))+slashed)
 }
 
 func (a *Agent) hasFile(path string) bool {

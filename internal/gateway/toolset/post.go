@@ -13,6 +13,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/keys/keyset"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/concurrent"
@@ -144,23 +145,27 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 	for i, item := range items {
 		keys[i] = item.Key
 	}
-	found, err := itemsByKey(ctx, a.board(), keys)
-	for i, item := range items {
-		old := found[item.Key]
-		if old == nil {
-			continue
-		}
-		other, err := a.differenceFrom(ctx, old, item)
-		if err != nil {
-			return nil, err
-		}
-		if other != "" {
-			return nil, &client.ItemError{Index: i, Err: &client.Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
-				Field: "posted", Key: item.Key, Message: fmt.Sprintf("%s exists with %s, and is %s", item.Key, other, old.Status.Word())}}}
-		}
-		existing = append(existing, item.Key+" ("+old.Status.Word()+")")
+	found, err := lease.ItemsByKey(ctx, a.board(), keys)
+	if err != nil {
+		return nil, err
 	}
-	return existing, err
+	for _, key := range keys {
+		if old := found[key]; old != nil {
+			existing = append(existing, key+" ("+old.Status.Word()+")")
+		}
+	}
+	return existing, concurrent.Each(len(items), a.atOnce(), func(i int) error {
+		old := found[keys[i]]
+		if old == nil {
+			return nil
+		}
+		other, err := a.differenceFrom(ctx, old, items[i])
+		if other == "" {
+			return err
+		}
+		return &client.ItemError{Index: i, Err: &client.Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
+			Field: "posted", Key: old.Key, Message: fmt.Sprintf("%s exists with %s, and is %s", old.Key, other, old.Status.Word())}}}
+	})
 }
 
 // differenceFrom names what a call asks of an item that the existing one lacks, or returns "". A post would leave that as it is.
@@ -246,37 +251,4 @@ func (a *Agent) refusePost(ctx context.Context, err error, total int, posted cli
 		r.Message += fmt.Sprintf("; %d items had been posted by then, and a second call with the whole list leaves those as they are", posted.New)
 	}
 	return a.board().ToolRefusal(ctx, "bb_post", r), nil
-}
-
-// keysPerRead is the most keys that a read of results takes.
-const keysPerRead = 1000
-
-// itemsByKey reads the items with the given keys. It leaves out a key that is not an item.
-func itemsByKey(ctx context.Context, b *client.Board, keys []string) (map[string]*wirepb.ItemResult, error) {
-	found := map[string]*wirepb.ItemResult{}
-	read := func(pattern string, keys []string) error {
-		for page, err := range b.ResultPages(inprocess.Patient(ctx), &wirepb.ResultsQuery{Pattern: pattern, Keys: keys, Unfinished: true}, client.ReadOptions{}) {
-			if err != nil {
-				return err
-			}
-			for _, item := range page.Items {
-				found[item.Key] = item
-			}
-		}
-		return nil
-	}
-	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(keys))), keysPerRead) {
-		err := read("**", part)
-		if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
-			for _, key := range part {
-				if err = read(key, nil); err != nil {
-					break
-				}
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
 }

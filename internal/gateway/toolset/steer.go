@@ -10,7 +10,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/concurrent"
 )
 
 func steerTool() Tool {
@@ -138,15 +140,20 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 	if err != nil {
 		return nil, err
 	}
+	awaitUnknown := concurrent.Start(func() []string { return lease.NoItems(ctx, a.board(), items.Keys, n.Changed) })
 	out := append(lines{did}, a.describeSteering(ctx, in, n)...)
 	if in.Action == "retry" && in.Status == "delayed" {
 		out = append(out, a.describePausingSlots(ctx, in.Keys[0])...)
+	}
+	unknown := awaitUnknown()
+	if len(unknown) > 0 {
+		out.add("No item has these keys: %s.", someOf(unknown, namedItems, 0))
 	}
 	// A call that has left out some of its items is no success, whatever it has done with the others.
 	switch {
 	case n.Forbidden > 0:
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
-	case n.Skipped > 0, in.Action == "edit" && n.Held > 0:
+	case n.Skipped > 0, len(unknown) > 0, in.Action == "edit" && n.Held > 0:
 		return &client.Observation{Outcome: "not_ready", Text: "not_ready: " + out.String()}, nil
 	}
 	return ok("%s", out)

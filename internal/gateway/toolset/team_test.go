@@ -223,7 +223,12 @@ func TestTwoCheckoutsLockTheSameFile(t *testing.T) {
 			check(os.Mkdir(dir, 0o700))
 		}
 		ann.call("ok", ``, `bb_lock {"paths":[%q]}`, filepath.Join(ann.Dir, "src", "a.go"))
-		cat.call("held", `"src/a.go" held by ann`, `bb_lock {"paths":["a.go"]}`)
+		cat.call("held", `"src/a.go" held by ann`, `bb_lock {"paths":["./a.go"]}`)
+
+		// A name that is no file would be another lock in each directory.
+		ann.call("ok", ``, `bb_lock {"paths":["deploy"]}`)
+		cat.call("bad_request", `"\./deploy".*"\.\./deploy"`, `bb_lock {"paths":["deploy"]}`)
+		cat.call("held", `"deploy" held by ann`, `bb_lock {"paths":["../deploy"]}`)
 	})
 }
 
