@@ -35,7 +35,7 @@ func composed(path string) string {
 	return path
 }
 
-// Spellings is like Composed, but for finding or ending locks. It adds the other Unicode forms in which a client of version 0.3.0
+// Spellings is like Composed, but for finding or ending locks. It adds the other Unicode forms in which a caller of plain gRPC
 // may have locked the same files. It stops adding when the list has reached the length most.
 func Spellings(paths []string, most int) []string {
 	all := Composed(paths)

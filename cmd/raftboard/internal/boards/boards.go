@@ -307,7 +307,7 @@ default. The board's limits are ` + settingNames() + `.
   lease_ms            give leases this duration by default
   without=FEATURES    turn off ` + jsonform.EverySurface() + `; without= turns all on
   keep_logs=1         store what jobs print, for raftboard logs; keep_logs=0 stops that
-  max_rounds=N        park an item when jobs send its result back more than N times (default 8); 0 is no limit
+  max_rounds=N        let jobs send a result back N times, then park it (default 8); 0 is no limit
 
 Without a PATTERN, those five change every leased namespace that exists now.`,
 		Example: `raftboard board settings

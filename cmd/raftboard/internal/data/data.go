@@ -75,12 +75,9 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 			if err != nil {
 				return err
 			}
-			// An empty input often means that the command before the pipe has failed. It must not replace a good value.
+			// An empty input often means that the command before the pipe has failed.
 			if value.Text && string(raw) == `""` && cmp.Or(cli.First(args[1:]), value.File) == "-" {
-				if version.number != 0 || version.overwrite {
-					return exitcode.Usagef("check the command before the pipe; to store an empty text, give it as VALUE", "standard input is empty, so nothing was written")
-				}
-				a.console.Warn("warning: standard input is empty, so the value is an empty text")
+				return exitcode.Usagef("check the command before the pipe; to store an empty text, give it as VALUE", "standard input is empty, so nothing was written")
 			}
 			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.Of(args[0]), Source: source,

@@ -51,7 +51,8 @@ type record struct {
 	Loop   string
 	Paths  []string
 	Within []string
-	Waits  bool // the turn has not begun; others read it only to find a deadlock
+	Waits  bool              // the turn has not begun; others read it only to find a deadlock
+	Keeper *platform.Process // of a kept turn
 
 	file string
 }
@@ -131,17 +132,18 @@ func (p Place) Take(ctx context.Context, paths []string, wait time.Duration, wai
 	if err := p.makeDir(); err != nil {
 		return nil, err
 	}
-	mine := record{Loop: p.loop, Paths: paths, Within: p.within}
+	mine := record{Loop: p.loop, Paths: paths}
 	var turn *Turn
 	for deadline := time.Now().Add(wait); ; {
 		var busy *Busy
 		isFirstTry := turn == nil
 		err := p.guarded(ctx, func() error {
-			turn.End() // a record never changes, so the one that waits is replaced
+			turn.End() // the record that waits is replaced
 			others, err := p.liveRecords()
 			if err != nil {
 				return err
 			}
+			mine.Within = slices.Concat(p.within, keptAround(others))
 			busy = obstacle(others, mine)
 			mine.Waits = busy != nil
 			if mine.Waits && (busy.Deadlock || !time.Now().Before(deadline)) {
@@ -166,13 +168,15 @@ func (p Place) Take(ctx context.Context, paths []string, wait time.Duration, wai
 	}
 }
 
-// Check returns a *Busy if another command of the loop holds one of the paths.
+// Check returns a *Busy if another command of the loop holds one of the paths. A kept turn counts as the whole loop's here, because
+// an agent may lock in one shell, and commit in another.
 func (p Place) Check(ctx context.Context, paths []string) error {
 	if _, err := os.Lstat(p.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return p.guarded(ctx, func() error {
 		others, err := p.liveRecords()
+		others = slices.DeleteFunc(others, record.isKept)
 		if busy := obstacle(others, record{Paths: paths, Within: p.within}); busy != nil {
 			return busy
 		}
@@ -251,7 +255,7 @@ func (p Place) liveRecords() (live []record, _ error) {
 		if entry.Name() == guardFile {
 			continue
 		}
-		r, err := readIfLocked(path)
+		r, err := readIfLive(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			_ = os.Remove(path) // its process may be removing it too
@@ -264,8 +268,8 @@ func (p Place) liveRecords() (live []record, _ error) {
 	return live, nil
 }
 
-// readIfLocked returns fs.ErrNotExist for a turn that has ended.
-func readIfLocked(path string) (record, error) {
+// readIfLive returns fs.ErrNotExist for a turn that has ended.
+func readIfLive(path string) (record, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return record{}, err
@@ -273,6 +277,9 @@ func readIfLocked(path string) (record, error) {
 	defer func() { _ = file.Close() }()
 	switch err := platform.LockShared(file); {
 	case err == nil:
+		if r, err := readRecord(path); err == nil && r.isKept() && r.Keeper.Runs() {
+			return r, nil
+		}
 		return record{}, fs.ErrNotExist
 	case !errors.Is(err, platform.ErrLocked):
 		return record{}, err

@@ -3,6 +3,7 @@ package steer
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -66,15 +68,37 @@ func (a *app) noteKeptFailures(kept []*wirepb.WhyRow, total client.Steered) {
 
 // refuseOtherAssignee refuses to pass a job's child on to another name, because the job would not take that name's answer.
 func (a *app) refuseOtherAssignee(ctx context.Context, b *client.Board, s selection, assignee *string) error {
-	if assignee == nil || !s.isKey() {
+	if assignee == nil {
 		return nil
 	}
-	got, _, _ := b.Get(ctx, s.Pattern, client.ReadOptions{}) // the edit meets the same error, and reports it
-	item := got.GetLease()
-	asked := cmp.Or(item.GetFirstAssignee(), item.GetAssignee())
-	if item.GetChildOf() == 0 || asked == "" || asked == *assignee {
-		return nil
+	for key, asked := range a.askedIn(ctx, b, s) {
+		if asked != "" && asked != *assignee {
+			return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "a job has asked "+asked+", and takes the answer to "+key+" from nobody else, so nothing was changed",
+				a.console.Hint("leave that item out, and let $name answer; or cancel it with {cancel $key}, and let the job ask somebody else", asked, key))
+		}
 	}
-	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "a job has asked "+asked+", and takes an answer from nobody else, so "+s.Pattern+" was not changed",
-		a.console.Hint("let $name answer; or cancel the question with {cancel $key}, and let the job ask somebody else", asked, s.Pattern))
+	return nil
+}
+
+// askedIn yields the selected items that a job has posted for somebody, each with that name. It ignores errors, because the edit
+// meets them too.
+func (a *app) askedIn(ctx context.Context, b *client.Board, s selection) iter.Seq2[string, string] {
+	return func(yield func(key, asked string) bool) {
+		if s.isKey() {
+			got, _, _ := b.Get(ctx, s.Pattern, client.ReadOptions{})
+			if item := got.GetLease(); item.GetChildOf() != 0 {
+				yield(s.Pattern, cmp.Or(item.FirstAssignee, item.Assignee))
+			}
+			return
+		}
+		if len(s.Statuses) > 0 && !slices.Contains(s.Statuses, ready) { // an open question is ready
+			return
+		}
+		open, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, WithoutValues: true})
+		for _, row := range open.GetItems() {
+			if keyset.Match(s.Pattern, row.Key) && !yield(row.Key, row.Assignee) {
+				return
+			}
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -55,8 +56,8 @@ Without CMD, the lock lasts for --ttl or until "raftboard unlock". It belongs to
 opens unless you give --loop. A second lock under your name is therefore refused like anybody
 else's; to renew the first, repeat it with the --loop that it printed.
 
-Under work and run, the lock is for the item and ends with its lease at the latest. Locks with a CMD
-exclude each other there too. They may take what their job holds, or a lock around them.`,
+Under work and run, the lock is for the item and ends with its lease at the latest. A job's
+parallel commands exclude each other too, but may take what a shell or a lock around them holds.`,
 		Example: `raftboard lock go.mod go.sum --wait 5m -- echo tidying
 raftboard lock docs --ttl 1h
 raftboard unlock docs`,
@@ -97,10 +98,11 @@ raftboard unlock docs`,
 
 // lock takes a lock that outlives this process.
 func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
-	// A "lock -- CMD" of the same loop would give the paths back when it ends, so wait for that.
+	// Another command of the same loop may hold the paths, and would give them back when it is done.
+	var turn *lockturn.Turn
 	if a.g.Loop != "" {
-		turn, err := a.takeTurn(ctx, a.g.Loop, paths, &f)
-		if isFinal(ctx, err) {
+		var err error
+		if turn, err = a.takeTurn(ctx, a.g.Loop, paths, &f); isFinal(ctx, err) {
 			return err
 		}
 		defer turn.End()
@@ -114,6 +116,11 @@ func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 	if err != nil {
 		taker.Close(ctx)
 		return err
+	}
+	if turn != nil {
+		if err := a.changeKept(ctx, lockturn.Place.Keep, paths); err != nil {
+			return fmt.Errorf("the paths are locked, but not against the other commands of this loop: %w", err)
+		}
 	}
 	r.Loop = taker.Loop.ID()
 	var lines []string

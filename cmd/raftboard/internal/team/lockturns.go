@@ -19,12 +19,10 @@ var errElsewhere = errors.New("its job or its outer lock runs on another machine
 
 // placeIn finds this process among the commands that share a loop.
 func placeIn(loop string) (lockturn.Place, error) {
-	outerTurn := cli.Getenv(lockturn.Variable)
-	if place, found := lockturn.Inside(outerTurn, loop); found {
+	if place, found := lockturn.Inside(cli.Getenv(lockturn.Variable), loop); found {
 		return place, nil
 	}
-	inheritsLoop := loop == cli.Getenv("RAFTBOARD_LOOP") && (outerTurn != "" || cli.InheritedJob() != nil)
-	if !inheritsLoop {
+	if !inherits(loop) {
 		return lockturn.Outermost(os.TempDir(), loop)
 	}
 	// The worker's temporary directory counts, because the commands of a job may each set their own.
@@ -32,6 +30,24 @@ func placeIn(loop string) (lockturn.Place, error) {
 		return lockturn.Outermost(filepath.Dir(string(dir)), loop)
 	}
 	return lockturn.Place{}, errElsewhere
+}
+
+// inherits tells whether this process has the loop from its job or from a lock around it.
+func inherits(loop string) bool {
+	return loop != "" && loop == cli.Getenv("RAFTBOARD_LOOP") && (cli.Getenv(lockturn.Variable) != "" || cli.InheritedJob() != nil)
+}
+
+// changeKept keeps or releases the turn of a lock without a command. Only an inherited loop has such turns: whoever names a loop
+// means to act as that holder, from any shell.
+func (a *app) changeKept(ctx context.Context, change func(lockturn.Place, context.Context, []string) error, paths []string) error {
+	place, err := placeIn(a.g.Loop)
+	if !inherits(a.g.Loop) || errors.Is(err, errElsewhere) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return change(place, ctx, paths)
 }
 
 // takeTurn waits until no other command of the loop holds the paths, and takes the time that this took off f.wait.

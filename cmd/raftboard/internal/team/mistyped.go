@@ -25,12 +25,17 @@ func (a *app) refuseAmbiguous(arg string) error {
 		a.console.Warn("note: %s counts from the top of the work tree, because it begins with the working directory; ./%[1]s counts from here", render.Safe(arg))
 		return nil
 	}
-	first, _, _ := strings.Cut(filepath.ToSlash(arg), "/")
-	if inSubdirectory := workpath.Resolve("", ".") != "."; inSubdirectory && !exists(first) {
+	if dependsOnDirectory(arg) {
 		return exitcode.Usagef("for a new file in this directory, write "+hint.Quote("./"+arg)+"; for a plain name, or a path from the top, add --literal",
 			"%q does not exist here, and would mean another lock in each directory of the work tree", arg)
 	}
 	return nil
+}
+
+// dependsOnDirectory tells whether an argument that may be a plain name, such as "deploy", would count from a subdirectory.
+func dependsOnDirectory(arg string) bool {
+	first, _, _ := strings.Cut(filepath.ToSlash(arg), "/")
+	return !saysWhereItStarts(arg) && !exists(first) && workpath.Resolve("", ".") != "."
 }
 
 func saysWhereItStarts(arg string) bool {

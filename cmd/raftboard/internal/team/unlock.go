@@ -10,6 +10,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
@@ -26,6 +27,11 @@ are held under your name. It exits with 4 if it ended nothing and the path stays
 raftboard unlock src`,
 		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
+			if !literal {
+				if err := a.settleByLocks(ctx, args); err != nil {
+					return err
+				}
+			}
 			paths, err := a.boardPaths(args, literal)
 			if err != nil {
 				return err
@@ -36,6 +42,28 @@ raftboard unlock src`,
 	literalFlag(c, &literal)
 	c.ValidArgsFunction = a.completeLocked
 	return c
+}
+
+// settleByLocks puts ./ before each ambiguous name that is locked in this directory, as a file is that was locked and then removed.
+func (a *app) settleByLocks(ctx context.Context, args []string) error {
+	for i, arg := range args {
+		if !dependsOnDirectory(arg) {
+			continue
+		}
+		b, err := a.remote.Board(ctx)
+		if err != nil {
+			return err
+		}
+		here := workpath.Composed([]string{workpath.Resolve("", arg)})
+		answer, _, err := readLocks(ctx, b, here, &wirepb.LocksQuery{}, a.remote.Reading(), everyLock)
+		if err != nil {
+			return cli.Refused(err)
+		}
+		if slices.ContainsFunc(answer.Locks, func(l *boardpb.PathLock) bool { return l.GetPath() == here[0] }) {
+			args[i] = "./" + arg
+		}
+	}
+	return nil
 }
 
 func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
@@ -55,6 +83,9 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 				a.console.WarnOfLoss("%s had been ended before this:", cli.CountOf(all.Tally.Changed, "lock"))
 			}
 			return err
+		}
+		if err := a.changeKept(ctx, lockturn.Place.Release, part); err != nil {
+			return fmt.Errorf("%s is unlocked, but not for the other commands of this loop: %w", somePaths(part, len(part)), err)
 		}
 		all.Tally.Changed += r.GetTally().GetChanged()
 		all.Tally.Forbidden += r.GetTally().GetForbidden()

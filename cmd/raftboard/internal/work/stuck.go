@@ -53,7 +53,8 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	if len(parked) > 0 || e.Parked > 0 {
 		toRetry, toList := parkedHintTargets(e, parked)
 		hints = append(hints, a.console.Hint(
-			"fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", toRetry, toList))
+			"fix the cause, run {retry $key} (the poster or an operator may), and start work again; {claims-parked $pattern} lists the parked items",
+			toRetry, toList))
 	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
 		key := "KEY" // not the worker's pattern, which would also match items that are meant to stay cancelled

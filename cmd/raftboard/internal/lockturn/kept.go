@@ -1,0 +1,81 @@
+package lockturn
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"raftboard/internal/system/platform"
+)
+
+// A lock without a command outlives its process. Its turn is therefore kept for the process that started it, usually a shell, until
+// that one ends or the paths are unlocked. Everything that this keeper starts is inside the turn.
+
+// Keep makes a turn on the paths last for as long as this process's parent runs. The caller must have a turn on them. Keep does
+// nothing where the system does not show processes.
+func (p Place) Keep(ctx context.Context, paths []string) error {
+	parent, found := platform.FindProcess(os.Getppid())
+	if !found {
+		return nil
+	}
+	return p.guarded(ctx, func() error {
+		turn, err := p.publish(record{Loop: p.loop, Paths: paths, Keeper: &parent})
+		if err != nil {
+			return err
+		}
+		return turn.file.Close()
+	})
+}
+
+// Release takes what is on and below the paths out of the loop's kept turns.
+func (p Place) Release(ctx context.Context, paths []string) error {
+	if _, err := os.Lstat(p.dir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	isReleased := func(held string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool { return covers(path, held) })
+	}
+	return p.guarded(ctx, func() error {
+		live, err := p.liveRecords()
+		for _, r := range live {
+			if r.isKept() && slices.ContainsFunc(r.Paths, isReleased) {
+				r.Paths = slices.DeleteFunc(r.Paths, isReleased)
+				err = errors.Join(err, p.rewrite(r))
+			}
+		}
+		return err
+	})
+}
+
+func (p Place) rewrite(r record) error {
+	path := filepath.Join(p.dir, r.file)
+	if len(r.Paths) == 0 {
+		return os.Remove(path)
+	}
+	data, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, data, 0o600)
+}
+
+func (r record) isKept() bool { return r.Keeper != nil }
+
+// keptAround returns the files of the kept turns that this process is inside.
+func keptAround(turns []record) (files []string) {
+	if !slices.ContainsFunc(turns, record.isKept) {
+		return nil
+	}
+	for p, found := platform.FindProcess(os.Getppid()); found && p.ID > 0; p, found = platform.FindProcess(p.Parent) {
+		for _, r := range turns {
+			if r.isKept() && r.Keeper.ID == p.ID {
+				files = append(files, r.file)
+			}
+		}
+	}
+	return files
+}
