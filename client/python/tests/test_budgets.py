@@ -1,5 +1,7 @@
 """Budgets and fair turns as parts of a queue's rule."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 from refusals import not_granted
 
@@ -61,6 +63,18 @@ def test_a_budgeted_total_inside_a_step_is_charged_and_fails_its_call(board):
     board.post("claims/a", 1)
     board.work("claims/*", lambda lease: [lease.step(name, pay, lease) for name in "abc"], until_empty=True)
     assert board.rules()[0].budgets[0].spent == 3
+
+
+def test_a_budgeted_total_in_the_pool_of_a_step_parks_the_item_after_one_payment(board):
+    def pay(lease):
+        with ThreadPoolExecutor() as pool:
+            return pool.submit(lease.progress, usd=1).result()
+
+    board.limit_queue("claims/*", budget="usd=50")
+    board.post("claims/a", 1)
+    with pytest.raises(Stuck):
+        board.work("claims/*", lambda lease: lease.step("pay", pay, lease), until_empty=True, retry_after=0)
+    assert board.rules()[0].budgets[0].spent == 1
 
 
 @pytest.mark.parametrize("awaited", ["one", "many"])

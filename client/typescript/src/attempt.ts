@@ -22,7 +22,7 @@ import {
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedJob } from "./guesses.js";
-import { forgetCalls } from "./job-posts.js";
+import { beginCalls, forgetCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { Encoded, encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
@@ -164,6 +164,7 @@ export class Attempt {
   async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer): Promise<Ending> {
     const { lease } = this;
     this.#beganRev = lease.session.rev;
+    beginCalls(lease.grant.lease);
     try {
       await this.#prepare();
       const result = await new Promise((resolve, reject) => {
@@ -407,7 +408,7 @@ export class Attempt {
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
-    forgetCalls(grant.lease);
+    await forgetCalls(grant.lease).catch(warn);
     for (const directory of [this.#inputDir, !this.#keepsOutputDir && this.#outputDir]) {
       if (directory) await removeTree(directory).catch(warn);
     }

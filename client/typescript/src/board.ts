@@ -319,9 +319,9 @@ export class Board {
     checkText(queue, 'postTo("emails", value)');
     encode(value); // The body would leave out an undefined value.
     const { lease: given, child, signal, idempotencyKey, ...rest } = asChildIfAsking(options);
-    const lease = given ?? (await (child ? this.#leaseOfParent(options) : this.#leaseOfJob(signal)));
+    const lease = await (child ? this.#leaseOfParent(options) : given === "" ? undefined : (given ?? this.#leaseOfJob(signal)));
     const item = { ...itemJson({ ...rest, value }), to: queue };
-    const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
+    const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(lease, item));
     refuseLostGetters(queue, value);
     try {
       const body = { ...item, ...more, call, ...childMembers(child, lease) };

@@ -1,20 +1,32 @@
 // Names a job's calls of postTo, so that the board gives a later attempt the same items instead of new ones.
 import { createHash } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setting } from "./access.js";
 import { isObject } from "./getters.js";
 import { decode, encode } from "./json.js";
-import type { Session } from "./session.js";
 import { currentStep } from "./steps.js";
 import type { Answer, AskOption, Attachment, ChildOption } from "./types.js";
 
 /** For each lease, how often its attempt has made each call. The inner map is keyed by the call's hash. */
 const repeats = new Map<string, Map<string, number>>();
+/** The leases of the jobs that run in this process. */
+const ownLeases = new Set<string>();
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
-export const forgetCalls = (lease: string) => repeats.delete(lease);
+/** Where the processes to which a job has handed its lease count their posts. Python's _lease_dir.py names it in the same way. */
+const leaseDirectory = (lease: string) => join(tmpdir(), `raftboard-lease-${sha256(lease).slice(0, 32)}`);
+
+export const beginCalls = (lease: string) => ownLeases.add(lease);
+
+export async function forgetCalls(lease: string): Promise<void> {
+  repeats.delete(lease);
+  ownLeases.delete(lease);
+  if (existsSync(leaseDirectory(lease))) await rm(leaseDirectory(lease), { recursive: true, force: true });
+}
 
 /** The lease of the job that `raftboard work` has started this process for. */
 export function inheritedLease(): string | undefined {
@@ -38,8 +50,7 @@ export function asChildIfAsking<Options extends AskOption & ChildOption>(options
 export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
 
 /** The name is a hash of the item and its step, and the number of equal calls so far. A later attempt arrives at the same names. */
-export function nameCall(session: Session, lease: string, item: Answer): string {
-  const isInherited = lease === setting("LEASE");
+export function nameCall(lease: string, item: Answer): string {
   const step = enclosingStep(lease) ?? "";
   // A delay, the tickets of files and the order of a list may differ from one attempt to the next.
   const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]).sort();
@@ -49,23 +60,37 @@ export function nameCall(session: Session, lease: string, item: Answer): string 
   const hash = sha256(encode(sorted(call)));
   const counts = repeats.get(lease) ?? new Map<string, number>();
   let count = (counts.get(hash) ?? 0) + 1;
-  // Several processes may share an inherited lease, so skip the numbers that the others have taken.
-  while (isInherited && !reserve(session, `post-${sha256(lease + hash)}-${count}`)) count++;
+  const isOwn = ownLeases.has(lease);
+  // Several processes may share any other lease, so skip the numbers that they have taken.
+  while (!isOwn && !reserve(lease, `post-${sha256(lease + hash)}-${count}`)) count++;
   repeats.set(lease, counts.set(hash, count));
-  return `${hash}-${count}`;
+  // Other processes count apart from the one that claimed the lease, so their names must differ from its names.
+  return `${hash}-${isOwn || lease === setting("LEASE") ? "" : "shared-"}${count}`;
 }
 
-/** Returns false if another process of this job has taken the name. They take names by creating files in the job's directory. */
-function reserve(session: Session, name: string): boolean {
+/** Returns false if another process of this job has taken the name. They take names by creating files. */
+function reserve(lease: string, name: string): boolean {
+  const isInherited = lease === setting("LEASE");
   try {
-    const input = setting("IN");
-    if (!input) throw new Error("RAFTBOARD_IN is not set");
-    writeFileSync(join(dirname(input), name), "", { flag: "wx" });
-  } catch (error) {
-    if ((error as Answer).code === "EEXIST") return false;
-    session.warnSeldom("posts", `equal posts from several processes of this job make only one item (${error}): let their values differ`);
+    writeFileSync(join(isInherited ? jobDirectory() : madeLeaseDirectory(lease), name), "", { flag: "wx" });
+    return true;
+  } catch (cause) {
+    if ((cause as Answer).code === "EEXIST" && (cause as Answer).syscall === "open") return false;
+    const where = isInherited ? "the directory above $RAFTBOARD_IN" : "$TMPDIR";
+    const fix = 'let this one write there, or pass { lease: "" } to post anew in every attempt';
+    throw new Error(`nothing was posted, because the processes of a job count their posts in ${where} (${cause}): ${fix}`, { cause });
   }
-  return true;
+}
+
+function jobDirectory(): string {
+  const input = setting("IN");
+  if (!input) throw new Error("that variable is empty");
+  return dirname(input);
+}
+
+function madeLeaseDirectory(lease: string): string {
+  mkdirSync(leaseDirectory(lease), { recursive: true, mode: 0o700 });
+  return leaseDirectory(lease);
 }
 
 function sorted(value: unknown): unknown {

@@ -74,7 +74,8 @@ class Before {
     if (!Array.isArray(returned)) return false;
     if (!Array.isArray(this.argument) || !returned.length) return true;
     const kept = new Set(this.argument);
-    const areAllRemoved = returned.every((element) => this.#parts.has(element) && !kept.has(element));
+    if (!returned.every((element) => this.#parts.has(element))) return false;
+    const areAllRemoved = returned.every((element) => !kept.has(element));
     return areAllRemoved || this.argument.length + returned.length === this.#length;
   }
 }

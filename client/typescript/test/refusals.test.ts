@@ -34,6 +34,7 @@ const MEANT: [value: unknown, change: (old: Answer) => unknown, stored: unknown]
   [[1, 2], (list) => list.push(3) && list.slice(-2), [2, 3]],
   [[1, 2], (list) => list.shift() && list.slice(), [2]],
   [[1], (list) => list.pop() && list.slice(), []],
+  [[1], (list) => list.shift() && [...(list as number[]), 2], [2]],
   [[3, 1, 2], (list) => list.sort().slice(0, 2), [1, 2]],
   [[1], (list) => ({ items: list }), { items: [1] }],
   [{ inner: { a: 1 } }, (o) => o.inner, { a: 1 }],

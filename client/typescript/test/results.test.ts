@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { describe, test } from "node:test";
 import { connect, type Job, Permanent } from "raftboard";
-import { freshBoard, raftboard, startNode, startRelay, until } from "./nodes.js";
+import { freshBoard, raftboard, startNode, startProgram, startRelay, until } from "./nodes.js";
 
 const store = resolve(mkdtempSync("store-"));
 const node = await startNode("n0", [], `--attachments=${store}`);
@@ -46,6 +47,33 @@ describe("generated keys and results", { concurrency: true, timeout: 120_000 }, 
     const flags = [`--endpoints=${node.grpc}`, `--board=${options.board}`, "--until-empty"];
     await raftboard("work", "claims/*", ...flags, "--", "sh", "-c", `${post} && ${post} && [ $RAFTBOARD_ATTEMPT = 2 ]`);
     assert.equal((await board.keys("claims/child/*")).length, 2);
+  });
+
+  test("processes that were handed a job's lease post once each, and leave no files", async (t) => {
+    const { board, env } = await freshBoard(node);
+    await board.post("claims/parent", 1);
+    const job = async ({ lease, attempt }: Job) => {
+      await board.postTo("claims/child", 1);
+      const post = () => startProgram(t, env, `await board.postTo("claims/child", 1, { lease: "${lease}" })`).exit;
+      await Promise.all([post(), post()]);
+      directories.push(join(tmpdir(), `raftboard-lease-${createHash("sha256").update(lease).digest("hex").slice(0, 32)}`));
+      if (attempt === 1) throw new Error("once more");
+      return directories.map(existsSync);
+    };
+    const directories: string[] = [];
+    await board.work("claims/*", job, draining);
+    assert.equal((await board.keys("claims/child/*")).length, 3);
+    assert.deepEqual([await board.result("claims/parent"), directories.some(existsSync)], [[false, true], false]);
+  });
+
+  test("a command that cannot count its posts makes none", async (t) => {
+    const { board, env } = await freshBoard(node);
+    const { lease } = await board.request("POST", "claims", { body: { key: "claims/parent" } });
+    const job = { ...env, RAFTBOARD_LEASE: lease, RAFTBOARD_IN: join(node.dir, "absent", "in") };
+    const code = `for (const lease of ["${lease}", ""]) console.log(await board.postTo("claims/child", 1, { lease }).catch(String))`;
+    const { said } = startProgram(t, job, code);
+    assert.match(await said(), /nothing was posted.*lease: ""/);
+    assert.deepEqual([await said()], await board.keys("claims/child/*"));
   });
 
   test("postAndWait says that no worker serves it, and then returns the result", async () => {

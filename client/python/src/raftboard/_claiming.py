@@ -261,7 +261,7 @@ class Claim:
         async with self._closing:
             await self._settle(cause)
         for hold in self.holds:
-            hold.close_log()
+            hold.close()
             try:
                 await hold.flush_additions()
             except Unavailable as error:

@@ -8,8 +8,8 @@ from contextlib import suppress
 from ._engine import BlockingRunner, drive
 from ._errors import RateLimited, Unavailable
 from ._holding import Hold
+from ._job_context import place_of_caller
 from ._request import get
-from ._step_ledger import enclosing_calls
 from ._totals import Totals, checked_counts
 
 ADD_EXAMPLE = "lease.add(usd=0.02)"
@@ -59,7 +59,9 @@ def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
         add_amounts(hold, budgeted)
         name, total = next(iter(budgeted.items()))
         rule = f"{name} has a budget, so a job cannot set its total inside a step or after a skipped one"
-        raise ValueError(f"{rule}; {total:.15g} was added to it instead: write lease.add({name}=AMOUNT)")
+        error = ValueError(f"{rule}; {total:.15g} was added to it instead: write lease.add({name}=AMOUNT)")
+        hold.unfit_values.append(error)  # Another attempt would pay again, and then meet the same error.
+        raise error
 
 
 def _budgeted_names(hold: Hold) -> frozenset[str]:
@@ -75,7 +77,7 @@ def _budgeted_names(hold: Hold) -> frozenset[str]:
 
 
 def _is_in_step(hold: Hold) -> bool:
-    return bool(enclosing_calls.get()) or (hold.steps.has_checkpoints and _is_in_graph())
+    return bool(place_of_caller().steps) or (hold.steps.has_checkpoints and _is_in_graph())
 
 
 def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:

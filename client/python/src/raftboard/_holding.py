@@ -21,6 +21,7 @@ from ._engine import in_thread, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
 from ._kept import KeptOutput
 from ._last_reports import send_with_reports
+from ._lease_dir import remove_lease_dir
 from ._postponing import without_rejected_reason
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
@@ -246,8 +247,11 @@ class Hold:
         if is_no_failure and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
             self.attempt_log.remember_cause(cause)
 
-    def close_log(self) -> None:
+    def close(self) -> None:
+        """Close the log, and remove what other processes have noted under the lease unless they go on with it."""
         self.attempt_log.close(last=self.ended != "detached")
+        if "lease" in self.grant and self.ended != "detached" and not self.workspace.inherited:
+            remove_lease_dir(self.grant["lease"])
 
     def remove_workspace(self) -> None:
         succeeded = (self.ended or self.ended_elsewhere) in ("done", "detached")

@@ -13,15 +13,15 @@ import threading
 from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, suppress
-from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
 from ._config import setting
-from ._engine import Runner, log
+from ._engine import Runner
 from ._errors import Error
 from ._holding import Hold, listed_holds
 from ._job_context import hold_of, place_of_caller, writes_for
+from ._lease_dir import lease_dir
 from ._origin import has_running_job, origins_on, own_origins
 from ._records import Object, decode, encode, given
 from ._session import Session
@@ -37,7 +37,6 @@ class _Calls:
     def __init__(self) -> None:
         self._counts: Counter[str] = Counter()
         self._lock = threading.Lock()
-        self.has_warned = False
 
     def next_number(self, digest: str) -> int:
         with self._lock:
@@ -170,28 +169,33 @@ def name_call(session: Session, handle: str, body: Object) -> str:
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
             return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(counted)}"
-    return f"{digest}-{_shared_number(handle, counted, setting(None, 'IN') if is_inherited else '')}"
+    # Other processes count apart from the one that claimed the lease, so their names must differ from its names.
+    return f"{digest}-{'' if is_inherited else 'shared-'}{_shared_number(handle, counted, is_inherited)}"
 
 
-def _shared_number(handle: str, digest: str, input_dir: str) -> int:
-    """Number a call under a lease that several processes may use.
-
-    The processes of a job of `raftboard work` each take a number by creating a file beside the job's input directory.
-    """
-    calls = _borrowed_calls.setdefault(handle, _Calls())
-    lowest = calls.next_number(digest)
-    with suppress(OSError):
-        for number in count(lowest) if input_dir else ():
+def _shared_number(handle: str, digest: str, is_inherited: bool) -> int:
+    """Number a call under a lease that several processes may use. A process takes a number by creating a file."""
+    number = _borrowed_calls.setdefault(handle, _Calls()).next_number(digest)
+    try:
+        # The processes of a job may each have a container, with a temporary directory of its own.
+        directory = _job_dir() if is_inherited else lease_dir(handle)
+        while True:
             with suppress(FileExistsError):
-                Path(input_dir).with_name(f"post-{_sha256(handle + digest)}-{number}").touch(exist_ok=False)
+                (directory / f"post-{_sha256(handle + digest)}-{number}").touch(exist_ok=False)
                 return number
-    if not calls.has_warned:
-        calls.has_warned = True
-        log.warning(
-            "post_to cannot see the calls of other processes under this lease, so equal values from two of them "
-            "become one item: make the values differ, or choose the keys with board.post"
-        )
-    return lowest
+            number += 1
+    except OSError as error:
+        where = "the directory above $RAFTBOARD_IN" if is_inherited else "$TMPDIR"
+        raise OSError(
+            f"nothing was posted, because the processes of a job count their posts in {where} ({error}): "
+            "let this one write there, or pass lease='' to post anew in every attempt"
+        ) from error
+
+
+def _job_dir() -> Path:
+    if not (input_dir := setting(None, "IN")):
+        raise OSError("that variable is empty")
+    return Path(input_dir).parent
 
 
 def _sha256(text: str) -> str:

@@ -122,7 +122,7 @@ class KeyCalls(Client):
         return await self._write_value(request, attach, hidden, progress)
 
     async def _require_unique(self, key: str) -> None:
-        """The board itself would append the value without comparing it, and only warn."""
+        """A node of 0.6.0 would append the value without comparing it, and only warn."""
         namespaces = (await self._send(get("schema")))["namespaces"]
         if not any(space.get("unique") and may_overlap(key, space["pattern"]) for space in namespaces):
             message = f"{key} is not in a unique namespace, so its items cannot be compared, and nothing was appended"

@@ -2,27 +2,30 @@
 
 import asyncio
 import math
+import random
 import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
-from itertools import product
 
 from ._engine import BlockingRunner, Runner, log, now
 from ._errors import NotGranted
 from ._holding import Hold
+from ._lock_turns import Turn
 from ._locking import ItemLockClaim, LockClaim
-from ._paths import cleaned
+from ._paths import cleaned, overlap
 from ._refusals import check_granted, who_is_in_the_way
 
 QUIET_WAIT = 1.0  # A shorter wait is not logged.
 TELL_EVERY = 60.0
+TURN_POLL = 0.05  # The longest pause before a process tries again for its turn.
 # The default wait inside another lock's block. Without a limit, two callers that each hold what the other wants would
 # wait for ever.
 NESTED_WAIT = 60.0
 
 WAIT_LONGER = "leave wait out to wait until the lock is free, or catch raftboard.NotGranted"
 LOCK_TOGETHER = "take all paths in one call, as in lock([first, second]), instead of nesting the blocks"
+SIBLING = "another thread, task or process of this job"
 
 _enclosing: ContextVar[tuple["_Block", ...]] = ContextVar("raftboard_locks", default=())
 # Only the engine, which is the client's background thread, touches the following two sets.
@@ -32,10 +35,6 @@ _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged l
 
 def is_inside_lock() -> bool:
     return any(not block.ended for block in _enclosing.get())
-
-
-def _covers(directory: str, path: str) -> bool:
-    return directory in (".", path) or path.startswith(directory + "/")
 
 
 class _Block:
@@ -49,13 +48,15 @@ class _Block:
         self.ended = False
         self._left = asyncio.Event()
         self._watcher: asyncio.Task[None] | None = None
+        self._turn: Turn | None = None
+        self._waits_for_sibling = False
 
     def overlaps(self, other: "_Block") -> bool:
         ours, theirs = self.claim.session, other.claim.session
         is_same_board = ours.config.board == theirs.config.board and ours.incarnation == theirs.incarnation
         if not is_same_board or ours.engine is not theirs.engine:
             return False
-        return any(_covers(a, b) or _covers(b, a) for a, b in product(self.paths, other.paths))
+        return overlap(self.paths, other.paths)
 
     def shares_loop_with(self, other: "_Block") -> bool:
         """Whether both blocks belong to one item or one batch. The board grants a path to all such blocks at once."""
@@ -69,11 +70,14 @@ class _Block:
         deadline = now() + wait
         if isinstance(self.claim, ItemLockClaim):
             self.claim.find_item()
+            self._waits_for_sibling = True
             try:
                 async with asyncio.timeout(None if wait == math.inf else wait):
                     await self._wait_for_siblings()
+                    await self._wait_for_processes(self.claim)
             except TimeoutError:
-                raise NotGranted.make("held", f"another thread or task of this job holds {self.name}", hint) from None
+                raise NotGranted.make("held", f"{SIBLING} holds {self.name}", hint) from None
+            self._waits_for_sibling = False
         await self.claim.acquire(max(deadline - now(), 0))
         if self.claim.holds:
             self._watcher = asyncio.create_task(self._tell_of_loss(self.claim.holds[0]))
@@ -89,6 +93,16 @@ class _Block:
         if not self.ended:  # Its caller may have been cancelled meanwhile.
             _item_blocks.add(self)
 
+    async def _wait_for_processes(self, claim: ItemLockClaim) -> None:
+        """Wait for the other processes that were handed the lease. The one that claimed it is the job itself."""
+        is_claimed_here = claim.item and not claim.item.additions
+        while not (is_claimed_here or self.ended):
+            self._turn = Turn(claim.lease, self.paths)
+            if self._turn.begin():
+                return
+            self._turn.end()
+            await asyncio.sleep(random.uniform(0, TURN_POLL))
+
     async def tell_of_wait(self) -> None:
         await asyncio.sleep(QUIET_WAIT)
         while True:
@@ -99,8 +113,8 @@ class _Block:
             await asyncio.sleep(QUIET_WAIT)
 
     def _cause_of_wait(self) -> str:
-        if isinstance(self.claim, ItemLockClaim) and self not in _item_blocks:
-            return "another thread or task of this job holds it"
+        if self._waits_for_sibling:
+            return f"{SIBLING} holds it"
         was_refused = self.claim.answer.get("locks") and not self.claim.holds
         return who_is_in_the_way(self.claim.answer) if was_refused else ""
 
@@ -110,6 +124,8 @@ class _Block:
             log.warning("%s was lost while its block ran, so others may hold it now: %s", hold.name, loss.message)
 
     def leave(self) -> None:
+        if self._turn:
+            self._turn.end()
         _item_blocks.discard(self)
         self._left.set()
 

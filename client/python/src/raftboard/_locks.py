@@ -41,7 +41,7 @@ class LockCalls(Client):
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no
-        `ttl`, may be nested, and does not exclude other processes that work on the item.
+        `ttl`, may be nested, and does not keep out the commands that its block starts, such as a commit hook.
         """
         claim: LockClaim
         if lease is None:

@@ -5,6 +5,7 @@ import posixpath
 import unicodedata
 from collections.abc import Iterable
 from contextlib import suppress
+from itertools import product
 from pathlib import Path, PurePath
 
 from ._disk_names import as_on_disk
@@ -42,6 +43,15 @@ def check_lockable(paths: Iterable[str]) -> None:
 def cleaned(path: str) -> str:
     """Spell a path as the board does. POSIX keeps two leading slashes, and the board does not."""
     return posixpath.normpath(path).replace("//", "/")
+
+
+def overlap(some: Iterable[str], others: Iterable[str]) -> bool:
+    """Whether locks on these cleaned paths exclude each other."""
+    return any(_covers(a, b) or _covers(b, a) for a, b in product(some, others))
+
+
+def _covers(directory: str, path: str) -> bool:
+    return directory in (".", path) or path.startswith(directory + "/")
 
 
 def _link_targets(names: list[str]) -> dict[str, str]:

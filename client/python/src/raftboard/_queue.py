@@ -146,7 +146,10 @@ class QueueCalls(Client):
             total.existing += answer["existing"]
             different += answer["different"]
         if different:
-            message = f"{different} of the items exist with other values, which stay; {total.posted} were posted"
+            message = (
+                f"{different} of the items exist with other values, which stay; "
+                f"all others are on the board, and this call has posted {total.posted} of them"
+            )
             hint = "give those items new keys, or change them with board.edit(key, value=...)"
             raise Conflict.make("conflict", message, hint, **vars(total), different=different)
         return total

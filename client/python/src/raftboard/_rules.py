@@ -173,7 +173,7 @@ class RuleCalls(Client):
         Other budgets stay, and "usd=none" removes one. With `fair`, the groups of keys below the pattern's prefix
         take turns to start an item.
         `per_job` estimates what one item costs a budget, in the same form: "usd=1". The board reserves that for each
-        running item, and charges it for a crash or a time limit without a report.
+        running item, and charges at least that for a crash or a time limit.
         """
         if all(change is None for change in (running, rate, budget, per_job, fair)):
             raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')

@@ -336,7 +336,7 @@ class BaseWorker(ABC, Generic[C]):
             del self._working[claim]
             tell_of_overdue(holds)
             for hold in holds:
-                hold.close_log()
+                hold.close()
                 if hold.ended != "postponed":
                     self._lacking_store.pop(hold.name, None)
                 if hold.workspace.close():

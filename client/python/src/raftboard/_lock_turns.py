@@ -1,0 +1,64 @@
+"""Makes the processes that were handed one lease take turns on paths. The board would grant a path to all of them.
+
+A turn is a file that names its paths, and counts for as long as its process has it open. A process writes its own file
+before it reads the others. So of two that begin together, at least one sees the other and steps back.
+"""
+
+import json
+import os
+import socket
+import sys
+import tempfile
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from ._lease_dir import lease_dir
+from ._paths import overlap
+
+if sys.platform != "win32":
+    import fcntl
+
+_PREFIX = "lock-turn-"
+
+
+class Turn:
+    def __init__(self, handle: str, paths: Sequence[str]) -> None:
+        self._paths, self._pid = paths, os.getpid()
+        descriptor, name = tempfile.mkstemp(prefix=_PREFIX, dir=lease_dir(handle))
+        self._path, self._file = Path(name), os.fdopen(descriptor, "wb", buffering=0)
+
+    def begin(self) -> bool:
+        """Return whether no other process is in the way. The caller ends the turn in either case."""
+        if sys.platform != "win32":
+            fcntl.flock(self._file, fcntl.LOCK_EX)
+        host = socket.gethostname()  # Containers that share the directory have equal process ids.
+        self._file.write(json.dumps([[host, self._pid], self._paths]).encode())
+        # The blocks of one process keep each other out by other means. A parent's block may be waiting for its child.
+        passes = [host, self._pid], [host, os.getppid()]
+        for path in self._path.parent.glob(f"{_PREFIX}*"):
+            # A file that is gone has ended. The process of one that is incomplete has yet to look, and will see ours.
+            with suppress(FileNotFoundError, PermissionError, ValueError):
+                process, paths = json.loads(path.read_bytes())
+                if process not in passes and overlap(paths, self._paths) and _is_open(path):
+                    return False
+        return True
+
+    def end(self) -> None:
+        """End the turn. A forked child leaves that to its parent."""
+        if self._pid == os.getpid():
+            self._file.close()
+            with suppress(OSError):
+                self._path.unlink()
+
+
+def _is_open(path: Path) -> bool:
+    try:
+        if sys.platform == "win32":
+            path.unlink()  # Windows refuses that for an open file.
+        else:
+            with path.open("rb") as file:
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except (BlockingIOError, PermissionError):
+        return True
+    return False
