@@ -37,7 +37,7 @@ export class PendingSteps {
     step.then(
       () => this.#names.delete(step),
       (error) => {
-        this.#names.delete(step);
+        this.#names.clear(); // Promise.all stops waiting for the others, which is not the job's mistake.
         if (this.jobEnded) excuse(error);
       },
     );
@@ -51,7 +51,7 @@ export class PendingSteps {
     Object.defineProperty(step, "then", { value: noticingThen, writable: true, configurable: true });
   }
 
-  /** Describes a step that still runs, unless it has lost a race. */
+  /** Describes a step that still runs, unless it has lost a race, or another has failed meanwhile. */
   leftBehind(): string | undefined {
     const [name] = this.#names.values();
     if (name === undefined) return undefined;

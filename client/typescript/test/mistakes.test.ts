@@ -81,6 +81,17 @@ describe("a first program", { concurrency: true }, () => {
     assert.deepEqual([await board.result("claims/race"), await board.result("claims/any")], [7, 7]);
   });
 
+  test("may catch the failure of a Promise.all whose other steps still run", async () => {
+    const { board } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    const job = ({ step, signal }: Job) => {
+      const steps = [step("slow", () => until(() => signal.aborted)), step("bad", () => Promise.reject(new Error("no")))];
+      return Promise.all(steps).catch(() => "fallback");
+    };
+    await board.work("claims/*", job, { ...draining, ttlMs: 3000 });
+    assert.equal(await board.result("claims/a"), "fallback");
+  });
+
   test("gets hints in the spelling of TypeScript", async () => {
     const { board } = await freshBoard(node);
     await Promise.all([board.post("claims/a", 1), board.set("draft", 1)]);
