@@ -31,14 +31,6 @@ func noise(size int) []byte {
 	return data
 }
 
-// mustBe also checks what the error says. With nil, there must be none.
-func mustBe(t *testing.T, got, want error, words ...string) {
-	t.Helper()
-	if !errors.Is(got, want) || len(words) > 0 && !strings.Contains(got.Error(), words[0]) {
-		t.Fatalf("got %v, want %v %q", got, want, words)
-	}
-}
-
 func uploaded(t *testing.T, b *client.Board, name string, data []byte, opts client.TransferOptions) []*boardpb.Attachment {
 	t.Helper()
 	file, err := b.Upload(t.Context(), name, bytes.NewReader(data), int64(len(data)), opts)

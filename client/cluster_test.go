@@ -1,6 +1,8 @@
 package client_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -156,4 +158,12 @@ func TestALoopOpenedAgainUnderItsNonceGoesOnAndRenewsNothingItNoLongerWorksOn(t 
 		other := dial(t, cluster, "w2", cluster.Addrs()...)
 		claim(t, ctx, openLoop(t, other, client.LoopOptions{}), "claims/a", time.Minute)
 	})
+}
+
+// mustBe also checks what the error says. With nil, there must be none.
+func mustBe(t *testing.T, got, want error, words ...string) {
+	t.Helper()
+	if !errors.Is(got, want) || len(words) > 0 && !strings.Contains(got.Error(), words[0]) {
+		t.Fatalf("got %v, want %v %q", got, want, words)
+	}
 }

@@ -178,7 +178,7 @@ func TestALeaseIsReleasedOrFailedAndThenNotRenewed(t *testing.T) {
 		}
 		if got := next(); got.Key() != "claims/b" {
 			t.Errorf("the failed item was not put behind: got %s", got.Key())
-		} else if res, err = got.GiveBack(ctx); err != nil {
+		} else if _, err = got.GiveBack(ctx); err != nil {
 			t.Errorf("release: %v", err)
 		}
 		time.Sleep(15 * time.Second) // past the grace of the first leadership, which holds deadlines up

@@ -3,6 +3,7 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -103,5 +104,39 @@ func useUpKeys(t *testing.T, b *client.Board) {
 		ctx := client.WithIdempotencyKey(t.Context(), fmt.Sprintf("lane:%024x:%012x", i, 1))
 		_, _ = b.Delete(ctx, "elsewhere/a", client.DeleteOptions{}) // a refusal uses up a key too
 		return nil
+	})
+}
+
+func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		useUpKeys(t, b.Board)
+		if _, err := b.Set(client.WithIdempotencyKey(t.Context(), "one more"), "jobs/a", []byte("1"), client.SetOptions{}); !errors.Is(err, client.ErrLimitKeys) {
+			t.Fatalf("the limit is not reached: %v", err)
+		}
+		producer := dial(t, b.cluster, "producer", b.cluster.Addrs()...).Board("jobs")
+		time.AfterFunc(10*time.Second, func() {
+			if _, err := producer.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{}); err != nil {
+				t.Error(err)
+			}
+		})
+		abort := make(chan struct{})
+		time.AfterFunc(20*time.Second, func() { close(abort) })
+		b.wantError(b.work(client.WorkOptions{Abort: abort}, succeeds, "jobs/a 1 done"), nil)
+	})
+}
+
+func TestAPanicGivesBackTheRetriedItemThatWaitsForItsCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), jobKey(0), jobKey(1))
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		b.wantError(err, nil)
+		_, err = b.claimBatch(t.Context(), loop, 1, 1)[0].Fail(t.Context(), "out of memory", 0)
+		b.wantError(err, nil)
+		b.SendOneByOne() // only then can a claim bring a retried item together with others
+		defer func() { _ = recover() }()
+		_ = b.workBatch(client.WorkOptions{}, 2, func(context.Context, []*client.Lease) ([]client.ItemResult, error) { panic("bug") }, "0 2 given back", "1 1 failed")
 	})
 }

@@ -174,17 +174,3 @@ func TestARetriedItemRunsAloneInItsTurnAndNothingIsGivenBack(t *testing.T) {
 		}
 	})
 }
-
-func TestAPanicGivesBackTheRetriedItemThatWaitsForItsCall(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, jobSettings(0, 0), jobKey(0), jobKey(1))
-		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
-		b.wantError(err, nil)
-		_, err = b.claimBatch(t.Context(), loop, 1, 1)[0].Fail(t.Context(), "out of memory", 0)
-		b.wantError(err, nil)
-		b.SendOneByOne() // only then can a claim bring a retried item together with others
-		defer func() { _ = recover() }()
-		_ = b.workBatch(client.WorkOptions{}, 2, func(context.Context, []*client.Lease) ([]client.ItemResult, error) { panic("bug") }, "0 2 given back", "1 1 failed")
-	})
-}

@@ -196,26 +196,6 @@ func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
 	})
 }
 
-func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, jobSettings(0, 0))
-		useUpKeys(t, b.Board)
-		if _, err := b.Set(client.WithIdempotencyKey(t.Context(), "one more"), "jobs/a", []byte("1"), client.SetOptions{}); !errors.Is(err, client.ErrLimitKeys) {
-			t.Fatalf("the limit is not reached: %v", err)
-		}
-		producer := dial(t, b.cluster, "producer", b.cluster.Addrs()...).Board("jobs")
-		time.AfterFunc(10*time.Second, func() {
-			if _, err := producer.Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{}); err != nil {
-				t.Error(err)
-			}
-		})
-		abort := make(chan struct{})
-		time.AfterFunc(20*time.Second, func() { close(abort) })
-		b.wantError(b.work(client.WorkOptions{Abort: abort}, succeeds, "jobs/a 1 done"), nil)
-	})
-}
-
 func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

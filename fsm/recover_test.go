@@ -16,7 +16,6 @@ import (
 
 const boardWithAHeldItem = `actor op operator
 actor w worker
-@0s system level 2
 @0s w loop.open a ttl=10h
 @0s w/a claim claims/x 30m
 `

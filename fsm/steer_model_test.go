@@ -161,13 +161,16 @@ func (w *queueWalk) cancelItems() {
 
 func (w *queueWalk) retryItems() {
 	s, items := w.selection(pick(w, []string{"parked"}, []string{"cancelled"}, []string{"done"}, []string{"parked", "cancelled", "done", "delayed"})...)
+	if l := w.board().Lease(s.Pattern); l != nil && !l.Posted && slices.Contains(s.Statuses, l.Status()) {
+		items = append(items, &postedItem{key: l.Key}) // a key that was claimed without a post comes back if it is named
+	}
 	got := w.dryAndForReal(s, &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: "again"}}}, nil)
 	if got.Tally == nil {
 		return
 	}
 	back := 0
 	for _, item := range items {
-		if l := w.board().Lease(item.key); l.Pending() && l.Retried.GetNote() == "again" {
+		if l := w.board().Lease(item.key); l.Pending() && l.Retried.GetNote() == "again" || !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE {
 			back++
 		}
 	}

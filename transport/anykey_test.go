@@ -189,7 +189,7 @@ func TestUnderAnyKeyFirstWritesAndAnOperatorLoseNothingToEachOther(t *testing.T)
 		for i := range 4 * segments {
 			all.Go(func() {
 				set := &boardpb.Set{Key: fmt.Sprintf("s%d/%d", i/4, i), Value: []byte("1"), IfVersion: uint64(i % 2)}
-				r, err := c.Board("default").Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
+				r, err := client.SplitOutcome(c.Board("default").Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Set{Set: set}}))
 				if want := []string{"ok", "conflict"}[set.IfVersion]; err != nil || answerWord(r) != want {
 					t.Errorf("%v answered %v, %v; want %s", set, r, err, want)
 				}
@@ -198,7 +198,7 @@ func TestUnderAnyKeyFirstWritesAndAnOperatorLoseNothingToEachOther(t *testing.T)
 		for added := 0; added < segments; {
 			head := n.read(`describe {}`).GetDescribe().Head
 			head.Settings.Namespaces = append(head.Settings.Namespaces, &boardpb.Namespace{Pattern: fmt.Sprint("op", added), Mode: boardpb.Mode_MODE_APPEND})
-			r, err := c.SetBoard(t.Context(), "default", head.Settings, head.SettingsVersion)
+			r, err := client.SplitOutcome(c.SetBoard(t.Context(), "default", head.Settings, head.SettingsVersion))
 			if noError(t, err); answerWord(r) == "ok" {
 				added++
 			}

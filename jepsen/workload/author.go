@@ -129,7 +129,7 @@ func (a *author) settleIn(ctx, run context.Context) {
 	}
 	key := "claims/of-" + a.name
 	post := history.Op{Client: a.name, Kind: history.Post, Key: key, Args: history.Args{Value: "1", As: a.name}}
-	a.env.call(ctx, post, func(ctx context.Context) (*boardpb.Result, error) {
+	_, _ = a.env.call(ctx, post, func(ctx context.Context) (*boardpb.Result, error) {
 		return a.b.Set(ctx, key, []byte("1"), client.SetOptions{})
 	})
 	claim := history.Op{Client: a.name, Loop: a.loop.ID(), Kind: history.Claim, Key: key, Args: history.Args{As: a.name}}

@@ -226,7 +226,7 @@ func (o *holder) giveBack(lease heldLease, b *belief) {
 	b.end(history.BeliefGiven)
 	switch n := o.dice.IntN(100); {
 	case n < 75:
-		o.call(o.under(lease, history.Release), lease.release)
+		_ = o.call(o.under(lease, history.Release), lease.release)
 	case n < 90:
 		op := o.under(lease, history.Fail)
 		op.Args.Reason = "the dice said so"

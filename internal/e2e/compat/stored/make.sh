@@ -181,7 +181,7 @@ make_data() {
   start_node --log-store "$1"
   echo "$level" >"$work/$1/level"
   # The first and last line of a board's file vary with the time.
-  transcribe <<<"raftboard board snapshot default | sed '1d;\$d'" >"$work/$1/records.txt"
+  transcribe <<<"raftboard board snapshot default | sed '1d;/\"end\":/,\$d'" >"$work/$1/records.txt"
   { reads; echo "raftboard complete claims/second-held --gen 1 --loop $loop -o template={{.key}}"; writes; } | transcribe >"$work/$1/use.txt"
   kill_node
 }

@@ -19,6 +19,8 @@ func (n *node) follow(name string) {
 	}
 	for _, step := range steps {
 		line, released, _ := strings.Cut(step, "\n")
+		// The records of a board file stop at the line "end", which up to 0.6.0 was its last line. Now attached files may follow.
+		line = strings.Replace(line, `sed '1d;$d'`, `sed '1d;/"end":/,$d'`, 1)
 		now, err := n.shell(line)
 		must(n.t, err)
 		if diff := difference(released, now); diff != "" {
