@@ -4,6 +4,7 @@ package attachments_test
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,6 +71,52 @@ func TestACopyOfADataDirectoryDeletesNoFileOfTheOriginal(t *testing.T) {
 			})
 		})
 	}
+}
+
+// moveDir restarts nodes on what looks like a copy of their data directories.
+func (f *fixture) moveDir(nodes ...int) {
+	for _, i := range nodes {
+		noError(f.Stop(i))
+		version := filepath.Join(f.Member(i).Dir, "VERSION")
+		noError(os.WriteFile(version+".new", must(os.ReadFile(version)), 0o600))
+		noError(os.Rename(version+".new", version))
+	}
+	for _, i := range nodes {
+		noError(f.TryRestart(i))
+	}
+	f.eventually("all are ready", func() bool { return f.AllReady() })
+	time.Sleep(time.Minute)
+}
+
+func TestNodesThatMoveOneByOneAreNoCopy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store := t.TempDir()
+		f := start(t, store, store, store)
+		f.setGrace(time.Second)
+		f.put("facts/a", []byte("a"))
+		time.Sleep(time.Minute)
+		for i := range 3 {
+			f.moveDir(i)
+		}
+		f.put("facts/b", []byte("b"))
+		f.deleteBoard("default")
+		time.Sleep(time.Minute)
+		if left := f.objects("parts"); len(left) > 0 || f.warns(forked) {
+			t.Fatalf("the store has %v and the status says %q", left, f.status().Warnings)
+		}
+
+		f.put("facts/c", []byte("c"))
+		f.moveDir(0, 1, 2) // nothing shows that the original is gone
+		for range 3 {
+			leader, _ := f.FindLeader()
+			f.restart(leader)
+			time.Sleep(time.Minute)
+			if !f.warns(forked) {
+				t.Fatal("a copy of all nodes has taken over the store")
+			}
+		}
+	})
 }
 
 func TestChangesOfTheLeaderAreOneHistory(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path"
 
+	"raftboard/internal/system/concurrent"
 	"raftboard/transport/internal/blob"
 )
 
@@ -26,6 +27,29 @@ func (s *Service) isAtHome(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	return string(home) == s.Fingerprint, err
+}
+
+// settleHome records this node's data directory once the node follows a leader that has claimed the store. It then belongs to the
+// original cluster, so the directory was only moved. A cluster of copies has no such leader.
+func (s *Service) settleHome(ctx context.Context) {
+	for pause := sweepPause; s.Fingerprint != "" && concurrent.Sleep(ctx, pause) == nil; {
+		view := s.node().View()
+		lead := markOf(view).Lead
+		leader, term := s.node().Leader()
+		// The view alone may be from before the copy was made.
+		follows := leader != s.Member.Self.Id && leader == lead.Node && term == lead.Term
+		if files, _ := view.StoredTotals(); files == 0 || !follows {
+			continue
+		}
+		if atHome, err := s.isAtHome(ctx); atHome && err == nil {
+			return
+		}
+		mark, err := s.getMark(ctx)
+		if err == nil && !mark.Forked && mark.Lead == lead && s.Store.Put(ctx, s.homeName(s.Member.Self.Id), []byte(s.Fingerprint)) == nil {
+			return
+		}
+		pause = min(2*pause, rewriteEvery) // a bucket charges for each call
+	}
 }
 
 // forgetHomes lets every node record its present data directory, and records this node's at once.

@@ -28,7 +28,7 @@ const (
 	sweepBatch         = 256
 )
 
-// Run does the leader's work until ctx ends.
+// Run does the background work, most of which is the leader's, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	if s.Configured {
 		s.own.start() // a mistake in the settings shows in the log at once
@@ -37,6 +37,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer running.Wait()
 	running.Go(func() { s.copyLoop(ctx) })
 	running.Go(func() { s.deleteLoop(ctx) })
+	running.Go(func() { s.settleHome(ctx) })
 	s.sweepLoop(ctx)
 }
 
