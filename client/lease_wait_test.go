@@ -209,7 +209,7 @@ func TestCancellingAParentNamesOrCancelsItsChildren(t *testing.T) {
 		b.wantError(b.postChildren(b.claimByHand("jobs/c").Context(), "jobs/c1"), nil)
 		cancel := func(items client.Selection, children bool, want string) {
 			t.Helper()
-			n, err := b.Cancel(t.Context(), items, client.CancelOptions{Children: children})
+			n, err := client.AllowPartial(b.Cancel(t.Context(), items, client.CancelOptions{Children: children}))
 			if got := fmt.Sprint(n.Changed, n.Children, n.ChildrenLeft, n.ChildrenLeftKeys()); err != nil || got != want {
 				t.Errorf("got %s, %v; want %s", got, err, want)
 			}

@@ -67,7 +67,7 @@ type Posted struct {
 //
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
-// An item that exists with another value is not an error, so look at Posted.Different.
+// If items exist with other values, it posts the rest, and returns an error that is both ErrExists and [ErrPartial].
 func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
 	return b.PostFunc(ctx, len(items), func(i int) (*boardpb.Item, error) { return items[i], nil }, opts)
 }
@@ -76,6 +76,14 @@ func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAll
 // calls item several times with each index below count. Each call with one index must return an equal item, which
 // later calls leave unchanged. An error from item stops PostFunc.
 func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*boardpb.Item, error), opts PostAllOptions) (Posted, error) {
+	total, err := b.postBatches(ctx, count, item, opts)
+	if err != nil {
+		return total, err
+	}
+	return total, total.refuseIfDifferent(item)
+}
+
+func (b *Board) postBatches(ctx context.Context, count int, item func(index int) (*boardpb.Item, error), opts PostAllOptions) (Posted, error) {
 	var total Posted
 	if count <= 0 {
 		return total, nil

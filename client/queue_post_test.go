@@ -59,7 +59,7 @@ func TestPostAllSplitsByCountNeedsAndBytesAndSurvivesTheLeader(t *testing.T) {
 		}
 		items[250].Value = []byte(`"changed"`)
 		got, err = b.PostAll(t.Context(), items, client.PostAllOptions{})
-		if err != nil || got != (client.Posted{Existing: 600, Different: 1, FirstDifferent: 250}) {
+		if !errors.Is(err, client.ErrExists) || !errors.Is(err, client.ErrPartial) || got != (client.Posted{Existing: 600, Different: 1, FirstDifferent: 250}) {
 			t.Errorf("second run: %+v, %v", got, err)
 		}
 		items[260].Key = "facts/a"

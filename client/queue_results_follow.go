@@ -42,7 +42,7 @@ func (b *Board) FollowResults(ctx context.Context, pattern string, opts FollowOp
 
 var errStopFollowing = errors.New("the caller wants no more results")
 
-// completion identifies one completion of a key. The generation is 0 if the node is too old to report it.
+// completion identifies one completion of a key.
 type completion struct {
 	key        string
 	wallMs     int64

@@ -32,13 +32,14 @@ type Selection struct {
 	Progress func(Steered)
 }
 
-// Steered counts what Cancel, Retry or Edit did, or would do. Their error is nil even if some of many items
-// stayed as they were, so check Forbidden, Skipped and Held.
+// Steered counts what Cancel, Retry or Edit did, or would do. If selected items had to stay as they were, their
+// error is [ErrPartial], except in a dry run.
 type Steered struct {
 	Changed    uint64 // selected items
 	Dependents uint64 // other items that were cancelled or redone with them
 	Held       uint64 // leases that Cancel or Retry ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change
+	Unknown    uint64 // keys of Selection.Keys that are no items; a dry run does not count them
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, would wait for themselves, or have reached max_rounds
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
 	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
@@ -51,8 +52,8 @@ type Steered struct {
 	// CancelOptions.Children.
 	ChildrenUnknown bool
 
-	outdatedKeys, childrenLeftKeys [10]string // an array keeps the type comparable
-	mayLeaveChildren               bool
+	outdatedKeys, childrenLeftKeys, unknownKeys [10]string // an array keeps the type comparable
+	mayLeaveChildren                            bool
 }
 
 // OutdatedKeys names up to ten of the outdated items. It leaves out those beyond the token's scope.
@@ -91,7 +92,10 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 	total.mayLeaveChildren = false
 	if err != nil || items.DryRun || !looksForChildren {
 		total.ChildrenUnknown = opts.Children
-		return total, err
+		if err != nil {
+			return total, err
+		}
+		return b.refuseIfPartial(ctx, items, total, 0)
 	}
 	parents := items.Keys
 	if items.Pattern != "" {
@@ -105,7 +109,7 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 		parents = slices.Concat(parents, children)
 	}
 	b.countChildrenLeft(ctx, parents, &total)
-	return total, nil
+	return b.refuseIfPartial(ctx, items, total, 0)
 }
 
 // RetryOptions are the options of Retry.
@@ -123,9 +127,13 @@ type RetryOptions struct {
 // Selection.Statuses can also name cancelled and done items, and delayed ones, whose delay then ends.
 // It works as [Board.Cancel] does.
 func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
-	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
+	total, err := b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents, ForgetSteps: opts.ForgetSteps}}}
 	})
+	if err != nil {
+		return total, err
+	}
+	return b.refuseIfPartial(ctx, items, total, 0)
 }
 
 // Changes are what Edit changes. A nil field stays as it is.
@@ -170,7 +178,11 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 		}
 		ctx = WithIdempotencyKey(ctx, key)
 	}
-	return b.steer(ctx, items, command)
+	total, err := b.steer(ctx, items, command)
+	if err != nil {
+		return total, err
+	}
+	return b.refuseIfPartial(ctx, items, total, total.Held)
 }
 
 func keyList(keys *[]string) *boardpb.KeyList {

@@ -100,6 +100,31 @@ func TestSteeringTakesSeveralStepsAndSurvivesTheLeader(t *testing.T) {
 	}
 }
 
+func TestSteeringThatLeavesItemsAloneIsAnError(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a", "jobs/b"), t.Context()
+		b.claimByHand("jobs/a")
+		both := client.Selection{Keys: []string{"jobs/a", "jobs/b"}, DryRun: true}
+		urgent := client.Changes{Priority: new(uint32(1))}
+		if did, err := b.Edit(ctx, both, urgent); err != nil || did.Held != 1 {
+			t.Errorf("a dry run: %+v, %v", did, err)
+		}
+		both.DryRun = false
+		if did, err := b.Edit(ctx, both, urgent); !errors.Is(err, client.ErrPartial) || did != (client.Steered{Changed: 1, Held: 1}) {
+			t.Errorf("an edit of a held item: %+v, %v", did, err)
+		}
+		if did, err := b.Cancel(ctx, both, client.CancelOptions{}); err != nil || did != (client.Steered{Changed: 2, Held: 1}) {
+			t.Errorf("a cancel of a held item: %+v, %v", did, err)
+		}
+		mistyped := client.Selection{Keys: []string{"jobs/a", "jobs/c"}, Statuses: only(boardpb.ItemStatus_ITEM_STATUS_CANCELLED)}
+		did, err := b.Retry(ctx, mistyped, client.RetryOptions{})
+		if !errors.Is(err, client.ErrPartial) || did.Changed != 1 || fmt.Sprint(did.UnknownKeys()) != "[jobs/c]" {
+			t.Errorf("a retry of a mistyped key: %+v, %v", did, err)
+		}
+	})
+}
+
 func TestALongListOfKeysStartsNothingBetweenItsPartsEvenIfTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -66,10 +66,7 @@ func postAll[T any](ctx context.Context, b *Board, items []Item[T], opts client.
 		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds(),
 			Assignee: item.For}
 	}
-	posted, err := b.board.PostAll(ctx, list, opts)
-	if err == nil && posted.Different > 0 {
-		return fmt.Errorf("%w: %s is on the board with another input; use a new key, or edit the item", client.ErrExists, items[posted.FirstDifferent].Key)
-	}
+	_, err := b.board.PostAll(ctx, list, opts)
 	return b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
 }
 

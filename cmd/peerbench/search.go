@@ -134,10 +134,7 @@ func (p boardPlace) add(ctx context.Context, text corpus, first, n int) error {
 			value, _ := json.Marshal(text.entry(i)) // every string has an encoding
 			ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: fmt.Sprint("facts/t", i%keys), Value: value}}})
 		}
-		res, err := p.cluster.Client.Board(p.Name()).Txn(ctx, nil, ops)
-		if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-			err = &client.Error{Result: res}
-		}
+		_, err := p.cluster.Client.Board(p.Name()).Txn(ctx, nil, ops)
 		return err
 	})
 }

@@ -14,7 +14,6 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -193,10 +192,8 @@ func (w *worker) finish(lease *client.Lease, a Ack, count Count) error {
 	r, err := lease.Complete(call, result, resultKey(w.o.Name, lease.Key()))
 	var refused *client.Error
 	switch {
-	case err == nil && r.GetOutcome() == boardpb.Outcome_OUTCOME_OK:
-		a.Kind, a.Rev = Completed, r.GetRev()
 	case err == nil:
-		a.Kind, a.Code = Refused, exitcode.Word(r)
+		a.Kind, a.Rev = Completed, r.GetRev()
 	case passing(err), w.life.Err() != nil:
 		return nil // no answer: nothing was acknowledged
 	case errors.As(err, &refused):

@@ -14,7 +14,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
@@ -138,16 +137,14 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		ctx = inprocess.Patient(q.ctx)
 	}
 	total, err := apply.unlessEmpty(ctx, items)
+	if errors.Is(err, client.ErrPartial) {
+		return nil, withSteeredCounts(err, total, replayed || q.replay.Happened())
+	}
 	if err != nil {
 		changedSome := total.Changed+total.Dependents+total.Children+total.Withdrawn > 0
 		return nil, partlyDone(err, !in.DryRun && (replayed || changedSome))
 	}
 	replayed = replayed || q.replay.Happened()
-	if !in.DryRun {
-		if err := refuseIfPartial(q, total, lease.NoItems(q.r.Context(), q.board, in.Keys, total.Changed), replayed); err != nil {
-			return nil, err
-		}
-	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)

@@ -13,7 +13,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/lazyregexp"
@@ -229,7 +228,7 @@ func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wir
 		_, items, err = keyOutcomes(ctx, r.b, claimsInput{Keys: r.in.Keys, After: key})
 		return items, "", err
 	}
-	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: lease.KeysPerRead}, client.ReadOptions{})
+	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: client.KeysPerRead}, client.ReadOptions{})
 	return page.GetItems(), page.GetNext(), err
 }
 
@@ -244,7 +243,7 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	for _, e := range events {
 		keys = append(keys, e.Key)
 	}
-	found, err := lease.ItemsByKey(ctx, r.b, keys)
+	found, err := r.b.ItemsByKey(ctx, keys)
 	for _, e := range events {
 		item, status := found[e.Key], endingStatuses[e.Kind]
 		sameAttempt := item.GetStatus() == status && item.Generation == e.Generation

@@ -15,7 +15,6 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
@@ -232,7 +231,7 @@ func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summ
 	}
 	q := &wirepb.ResultsQuery{Pattern: in.Pattern, After: in.After, Unfinished: true, Limit: pageRows + 1}
 	if in.Status != "" {
-		q.Limit = lease.KeysPerRead
+		q.Limit = client.KeysPerRead
 	}
 	for page, err := range b.ResultPages(ctx, q, client.ReadOptions{}) {
 		if err != nil {
@@ -255,7 +254,7 @@ func (in claimsInput) leavesOut(item *wirepb.ItemResult) bool {
 }
 
 func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
-	found, err := lease.ItemsByKey(ctx, b, in.Keys)
+	found, err := b.ItemsByKey(ctx, in.Keys)
 	var unknown, parts []string
 	counts := map[string]int{}
 	for _, key := range in.Keys {

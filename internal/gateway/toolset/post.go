@@ -13,7 +13,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/keys/keyset"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/concurrent"
@@ -94,6 +93,7 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 		}
 		return awaitChecks()
 	}})
+	posted, err = client.AllowPartial(posted, err)
 	warnings.Wait()
 	if err := cmp.Or(awaitChecks(), err); err != nil {
 		return a.refusePost(ctx, err, len(items), posted)
@@ -145,7 +145,7 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 	for i, item := range items {
 		keys[i] = item.Key
 	}
-	found, err := lease.ItemsByKey(ctx, a.board(), keys)
+	found, err := a.board().ItemsByKey(ctx, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -10,9 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
 )
 
 func steerTool() Tool {
@@ -134,26 +132,25 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		n, err = a.board().Edit(keyed, items, changes)
 		did = "set " + strings.Join(fields, ", ") + " of " + counted(n.Changed, "item")
 	}
+	n, err = client.AllowPartial(n, err)
 	if refused, is := errors.AsType[*client.Error](err); is && n.Changed > 0 {
 		refused.Result.Message += "; before that, the call " + did
 	}
 	if err != nil {
 		return nil, err
 	}
-	awaitUnknown := concurrent.Start(func() []string { return lease.NoItems(ctx, a.board(), items.Keys, n.Changed) })
 	out := append(lines{did}, a.describeSteering(ctx, in, n)...)
 	if in.Action == "retry" && in.Status == "delayed" {
 		out = append(out, a.describePausingSlots(ctx, in.Keys[0])...)
 	}
-	unknown := awaitUnknown()
-	if len(unknown) > 0 {
-		out.add("No item has these keys: %s.", someOf(unknown, namedItems, 0))
+	if unknown := n.UnknownKeys(); n.Unknown > 0 {
+		out.add("No item has these keys: %s.", someOf(unknown, namedItems, n.Unknown-uint64(len(unknown))))
 	}
 	// A call that has left out some of its items is no success, whatever it has done with the others.
 	switch {
 	case n.Forbidden > 0:
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
-	case n.Skipped > 0, len(unknown) > 0, in.Action == "edit" && n.Held > 0:
+	case n.Skipped > 0, n.Unknown > 0, in.Action == "edit" && n.Held > 0:
 		return &client.Observation{Outcome: "not_ready", Text: "not_ready: " + out.String()}, nil
 	}
 	return ok("%s", out)

@@ -120,7 +120,7 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 		}
 		return batch, nil
 	}
-	posted, err := c.board.PostFunc(ctx, list.Len(), list.item, opts)
+	posted, err := client.AllowPartial(c.board.PostFunc(ctx, list.Len(), list.item, opts))
 	if stop != nil {
 		stop()
 	}

@@ -370,7 +370,7 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 		sent := p.New + p.Existing
 		progress.Update("posting: %d of %d rows, %s", sent, list.Len(), cli.RateText(float64(sent)/time.Since(began).Seconds()))
 	}
-	return check.board.PostFunc(ctx, list.Len(), list.item, opts)
+	return client.AllowPartial(check.board.PostFunc(ctx, list.Len(), list.item, opts))
 }
 
 // printBacklog shows the items of a dry run.

@@ -125,7 +125,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 		// unfinishedChildren runs now, before the change. Only the note is deferred.
 		defer a.noteEarlierChildren(ctx, b, s, a.unfinishedChildren(ctx, b, s))
 	}
-	total, err := act.apply(ctx, b, items)
+	total, err := client.AllowPartial(act.apply(ctx, b, items))
 	a.console.ShowProgress("")
 	if err != nil {
 		if total.Changed+total.Children+total.Dependents+total.Withdrawn > 0 && !s.DryRun {
