@@ -16,7 +16,7 @@ import (
 )
 
 // HTTPURLs asks every node where it serves HTTP, and returns the URLs sorted. It leaves out nodes without an HTTP port,
-// nodes too old to tell, nodes that answer much later than the first, and URLs that may mean something else on this machine.
+// nodes that answer much later than the first, and URLs that may mean something else on this machine.
 func (cl *Cluster) HTTPURLs(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(cl.c.outgoing(ctx), cl.c.cfg.Timeout)
 	defer cancel()

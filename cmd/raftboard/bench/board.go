@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -121,29 +120,13 @@ func valueOf(size int) []byte {
 	return slices.Concat([]byte(`"`), bytes.Repeat([]byte("x"), max(size-2, 0)), []byte(`"`))
 }
 
-// refusal is an answer that is not ok.
-type refusal struct{ res *boardpb.Result }
-
-func (r *refusal) Error() string {
-	return fmt.Sprintf("%s: %s", exitcode.Word(r.res), r.res.GetMessage())
-}
-
-// done makes an error of everything that is not ok.
-func done(res *boardpb.Result, err error) error {
-	if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
-		return &refusal{res}
-	}
-	return err
-}
+// done keeps only the error of a call.
+func done(_ *boardpb.Result, err error) error { return err }
 
 // Kind names the errors of a Board as the command line does: "conflict", "unavailable".
 func Kind(err error) string {
-	var r *refusal
 	var e *client.Error
-	switch {
-	case errors.As(err, &r):
-		return exitcode.Word(r.res)
-	case errors.As(err, &e) && e.Result != nil:
+	if errors.As(err, &e) && e.Result != nil {
 		return exitcode.Word(e.Result)
 	}
 	return err.Error()

@@ -102,7 +102,7 @@ func (b *Board) chainedClaims(ctx context.Context) (Work, error) {
 				return err
 			}
 			if next == nil {
-				return &refusal{res.Results[0]} // the answer to the claim
+				return &client.Error{Result: res.Results[0]} // the answer to the claim
 			}
 			held[caller] = next
 			return nil
