@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,6 +54,10 @@ func TestScheduledBackupsKeepAFileWhileOneOfThemNeedsIt(t *testing.T) {
 		f.put("facts/a", []byte("a"))
 		time.Sleep(150 * time.Minute)
 		f.wantBackedUp("a")
+		f.setGrace(time.Minute)
+		if notes := fmt.Sprint(f.status().Notes); strings.Contains(notes, "--attachment-grace") {
+			t.Errorf("the status says %s", notes)
+		}
 		f.apply(&boardpb.Command{Op: &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: "default"}}})
 		f.put("facts/b", []byte("b"))
 		time.Sleep(time.Hour)

@@ -80,11 +80,19 @@ func (s *Schedule) copyAttached(ctx context.Context, src Source, backup string) 
 		return err
 	}
 	defer s.busy(src.StateBytes() + files.Bytes())()
+	maps.DeleteFunc(files, func(sum string, size uint64) bool {
+		info, err := os.Stat(s.attachedPath(sum))
+		return err == nil && uint64(info.Size()) == size
+	})
+	if len(files) == 0 {
+		return nil
+	}
+	// Copying as many as fit would fill the volume. Uploads would then fail, and so would the next backup of the boards.
+	if err := s.checkRoom(src, files.Bytes()+workingCopies*src.StateBytes()); err != nil {
+		return err
+	}
 	source, lost := src.FilesForBackup(ctx), 0
 	for _, sum := range slices.Sorted(maps.Keys(files)) {
-		if info, err := os.Stat(s.attachedPath(sum)); err == nil && uint64(info.Size()) == files[sum] {
-			continue
-		}
 		if err := s.copyFile(ctx, src, source, sum, files[sum]); errors.Is(err, filearchive.ErrLost) {
 			lost++
 		} else if err != nil {

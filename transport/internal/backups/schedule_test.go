@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math"
 	"os"
@@ -20,6 +21,7 @@ import (
 
 	"raftboard/fsm"
 	"raftboard/internal/format/filearchive"
+	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -95,8 +97,11 @@ func (m *machine) RequiredSpace() uint64 { return m.required.Load() }
 func (m *machine) Wall() time.Time       { return time.Now().Add(time.Duration(m.skew.Load())) }
 
 // The tests of package attachments have backups with files.
-func (m *machine) HasOwnFiles() bool                                 { return false }
-func (m *machine) FilesForBackup(context.Context) filearchive.Source { return nil }
+func (m *machine) HasOwnFiles() bool { return false }
+
+func (m *machine) FilesForBackup(context.Context) filearchive.Source {
+	return func(io.Writer, string, uint64) error { return errors.New("a copy has begun") }
+}
 
 type writerFunc func([]byte) (int, error)
 
@@ -322,6 +327,18 @@ func TestABackupLeavesTheNodeRoomForWrites(t *testing.T) {
 		m.restart()
 		m.want("01T1200")
 		m.wantState("01T1200", "there is no room")
+	})
+}
+
+func TestAttachedFilesThatDoNotAllFitLeaveTheRoomAlone(t *testing.T) {
+	onMachine(t, func(t *testing.T, m *machine) {
+		m.restart()
+		m.stop()
+		free, err := platform.DiskFree(m.dir)
+		check(t, err)
+		check(t, m.schedule.writeList(nameOf("01T0000"), filearchive.Sizes{"a": free / 2, "b": free / 2, "c": free / 2}))
+		m.restart()
+		m.wantState("01T0000", "not all attached files: there is no room")
 	})
 }
 

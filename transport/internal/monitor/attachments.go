@@ -41,14 +41,17 @@ func refusedUploadNotes(nodes []*wirepb.NodeState) (notes []string) {
 	return notes
 }
 
-// graceNotes points out nodes that keep backups for longer than the grace period of attachments. A backup only refers to attached
-// files, and the cluster deletes a file once it has been unused for that period. So an older backup may lack files.
+// graceNotes points out nodes that keep backups for longer than the grace period of attachments. A backup only refers to the files
+// of a named store, and the cluster deletes a file once it has been unused for that period. So an older backup may lack files.
 func graceNotes(view *state.View, nodes []*wirepb.NodeState) (notes []string) {
 	if files, _ := view.StoredTotals(); files == 0 && view.Cluster().GetAttachmentGraceMs() == 0 {
 		return nil
 	}
 	grace := time.Duration(view.AttachmentGraceMs()) * time.Millisecond
 	for _, n := range nodes {
+		if !n.Attachments.GetConfigured() { // its backups hold the files
+			continue
+		}
 		b := n.Backups
 		now := time.UnixMilli(n.WallMs)
 		kept := time.Duration(b.GetEveryMs()*int64(b.GetKeep())) * time.Millisecond
