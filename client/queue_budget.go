@@ -12,7 +12,7 @@ import (
 func (b *Board) BudgetedCounts(ctx context.Context, key string) (names []string, _ error) {
 	answer, _, err := b.Rules(ctx, key, ReadOptions{})
 	for _, row := range answer.GetRules() {
-		for _, s := range row.Rule.Budgets {
+		for _, s := range budgetsOf(row) {
 			if !slices.Contains(names, s.Budget.Name) {
 				names = append(names, s.Budget.Name)
 			}
@@ -21,12 +21,17 @@ func (b *Board) BudgetedCounts(ctx context.Context, key string) (names []string,
 	return names, err
 }
 
+// budgetsOf includes the budgets whose sums a limited token may not see.
+func budgetsOf(row *wirepb.RuleRow) []*boardpb.Spending {
+	return slices.Concat(row.Rule.Budgets, row.SharedBudgets)
+}
+
 // LendBudget is for a job that waits for the items of a queue. If a budget holds those back because this job runs, it lets one of them
 // start in the job's place. Outside a job it does nothing. [Board.WaitForQueue] and the waits for one result call it for you.
 func (b *Board) LendBudget(ctx context.Context, awaited *wirepb.QueueAnswer) error {
 	own := b.itemIn(ctx, jobKey{})
 	waitsForRunningJobs := func(row *wirepb.RuleRow) bool {
-		return row.HoldsBack == boardpb.FieldBudgetReserved && slices.ContainsFunc(row.Rule.Budgets, func(s *boardpb.Spending) bool {
+		return row.HoldsBack == boardpb.FieldBudgetReserved && slices.ContainsFunc(budgetsOf(row), func(s *boardpb.Spending) bool {
 			return s.PerJob == 0 && !slices.Contains(s.Lenders, own)
 		})
 	}

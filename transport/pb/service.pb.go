@@ -2038,13 +2038,15 @@ func (x *RulesAnswer) GetRules() []*RuleRow {
 }
 
 type RuleRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rule          *pb.QueueRule          `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`     // without its grants
-	Counts        *pb.NamespaceCounts    `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"` // of its own pattern; only a RulesAnswer has them
-	Running       uint32                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
-	RecentGrants  uint32                 `protobuf:"varint,4,opt,name=recent_grants,json=recentGrants,proto3" json:"recent_grants,omitempty"` // those that count against its rate
-	HoldsBack     string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit, rate_limit, budget or budget_reserved; "": it allows one
-	Warning       string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                                // it can hold up the notices of a trigger on stalls
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Rule         *pb.QueueRule          `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`     // without its grants
+	Counts       *pb.NamespaceCounts    `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"` // of its own pattern; only a RulesAnswer has them
+	Running      uint32                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	RecentGrants uint32                 `protobuf:"varint,4,opt,name=recent_grants,json=recentGrants,proto3" json:"recent_grants,omitempty"` // those that count against its rate
+	HoldsBack    string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit, rate_limit, budget or budget_reserved; "": it allows one
+	Warning      string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                                // it can hold up the notices of a trigger on stalls
+	// The unspent budgets of a rule that also governs keys outside the reader's scope. Each has only its name, per_job and the reader's lenders.
+	SharedBudgets []*pb.Spending `protobuf:"bytes,7,rep,name=shared_budgets,json=sharedBudgets,proto3" json:"shared_budgets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2119,6 +2121,13 @@ func (x *RuleRow) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *RuleRow) GetSharedBudgets() []*pb.Spending {
+	if x != nil {
+		return x.SharedBudgets
+	}
+	return nil
 }
 
 // EndingsQuery asks which leases the caller's loops have lost. It takes at most 256 loops.
@@ -13752,7 +13761,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"RulesQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\":\n" +
 	"\vRulesAnswer\x12+\n" +
-	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xf1\x01\n" +
+	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xb6\x02\n" +
 	"\aRuleRow\x121\n" +
 	"\x04rule\x18\x01 \x01(\v2\x1d.raftboard.board.v1.QueueRuleR\x04rule\x12;\n" +
 	"\x06counts\x18\x02 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x18\n" +
@@ -13760,7 +13769,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rrecent_grants\x18\x04 \x01(\rR\frecentGrants\x12\x1d\n" +
 	"\n" +
 	"holds_back\x18\x05 \x01(\tR\tholdsBack\x12\x18\n" +
-	"\awarning\x18\x06 \x01(\tR\awarning\"$\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\x12C\n" +
+	"\x0eshared_budgets\x18\a \x03(\v2\x1c.raftboard.board.v1.SpendingR\rsharedBudgets\"$\n" +
 	"\fEndingsQuery\x12\x14\n" +
 	"\x05loops\x18\x01 \x03(\tR\x05loops\"@\n" +
 	"\rEndingsAnswer\x12/\n" +
@@ -14997,64 +15007,65 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(pb.Kind)(0),                 // 184: raftboard.board.v1.Kind
 	(*pb.QueueRule)(nil),         // 185: raftboard.board.v1.QueueRule
 	(*pb.NamespaceCounts)(nil),   // 186: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 187: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 188: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 189: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 190: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 191: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 192: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 193: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 194: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 195: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 196: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 197: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 198: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 199: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 200: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 201: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 202: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 203: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 204: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 205: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 206: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 207: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 208: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 209: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 210: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 211: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 212: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 213: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 214: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 215: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 216: raftboard.v1.WaitsAnswer
-	(*pb.Entry)(nil),             // 217: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 218: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 219: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 220: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 221: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 222: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 223: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 224: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 225: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 226: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 227: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 228: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 229: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 230: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 231: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 232: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 233: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 234: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 235: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 236: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 237: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 238: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 239: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 240: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 241: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 242: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 243: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 244: raftboard.board.v1.Actor
+	(*pb.Spending)(nil),          // 187: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 188: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 189: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 190: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 191: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 192: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 193: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 194: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 195: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 196: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 197: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 198: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 199: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 200: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 201: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 202: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 203: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 204: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 205: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 206: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 207: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 208: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 209: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 210: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 211: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 212: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 213: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 214: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 215: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 216: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 217: raftboard.v1.WaitsAnswer
+	(*pb.Entry)(nil),             // 218: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 219: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 220: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 221: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 222: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 223: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 224: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 225: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 226: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 227: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 228: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 229: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 230: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 231: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 232: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 233: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 234: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 235: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 236: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 237: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 238: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 239: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 240: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 241: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 242: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 243: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 244: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 245: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	158, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15123,277 +15134,278 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	17,  // 63: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
 	185, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
 	186, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	187, // 66: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 67: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	67,  // 68: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 69: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 70: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 71: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 72: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	188, // 73: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 74: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 75: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 76: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	189, // 77: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	186, // 78: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	36,  // 79: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	190, // 80: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	29,  // 81: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	191, // 82: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	38,  // 83: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	40,  // 84: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	192, // 85: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	193, // 86: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	159, // 87: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 88: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	187, // 89: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	61,  // 90: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	62,  // 91: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	64,  // 92: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	65,  // 93: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	66,  // 94: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	74,  // 95: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	75,  // 96: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	76,  // 97: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	82,  // 98: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	97,  // 99: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	84,  // 100: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	86,  // 101: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	85,  // 102: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	93,  // 103: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	94,  // 104: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	81,  // 105: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	68,  // 106: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	71,  // 107: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 108: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	88,  // 109: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	91,  // 110: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	89,  // 111: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	90,  // 112: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	92,  // 113: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	58,  // 114: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	194, // 115: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	195, // 116: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	196, // 117: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	197, // 118: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	198, // 119: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	199, // 120: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	200, // 121: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	201, // 122: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	202, // 123: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	203, // 124: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	42,  // 125: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	204, // 126: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 127: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 128: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 129: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 130: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 131: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	37,  // 132: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	39,  // 133: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	205, // 134: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	206, // 135: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	207, // 136: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	208, // 137: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	209, // 138: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	210, // 139: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	211, // 140: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	212, // 141: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	213, // 142: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	214, // 143: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	215, // 144: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	216, // 145: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	217, // 146: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	218, // 147: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	219, // 148: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	188, // 149: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	220, // 150: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	217, // 151: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	188, // 152: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	63,  // 153: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	217, // 154: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	218, // 155: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	188, // 156: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	67,  // 157: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	218, // 158: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	189, // 159: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	221, // 160: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	222, // 161: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	186, // 162: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	218, // 163: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 164: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	223, // 165: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	70,  // 166: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	69,  // 167: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	73,  // 168: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	72,  // 169: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	188, // 170: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	188, // 171: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	189, // 172: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	222, // 173: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	224, // 174: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	224, // 175: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	225, // 176: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	223, // 177: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	226, // 178: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	227, // 179: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	186, // 180: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	228, // 181: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	77,  // 182: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	229, // 183: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	186, // 184: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	226, // 185: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	230, // 186: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	79,  // 187: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	78,  // 188: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	231, // 189: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	219, // 190: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	232, // 191: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 192: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	217, // 193: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	217, // 194: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	188, // 195: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	188, // 196: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	80,  // 197: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	83,  // 198: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	233, // 199: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	188, // 200: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	217, // 201: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	188, // 202: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	87,  // 203: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	96,  // 204: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	217, // 205: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	234, // 206: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	235, // 207: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	236, // 208: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	237, // 209: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	88,  // 210: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	238, // 211: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	96,  // 212: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	95,  // 213: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	221, // 214: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	223, // 215: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	222, // 216: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	231, // 217: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	239, // 218: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	240, // 219: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	218, // 220: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 221: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 222: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	99,  // 223: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	98,  // 224: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 225: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 226: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	101, // 227: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	100, // 228: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	140, // 229: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 230: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	184, // 231: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	106, // 232: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	217, // 233: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	107, // 234: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	108, // 235: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	110, // 236: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	159, // 237: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	188, // 238: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	140, // 239: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	102, // 240: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	103, // 241: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	109, // 242: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	226, // 243: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	217, // 244: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	188, // 245: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	113, // 246: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	114, // 247: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	115, // 248: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	241, // 249: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	233, // 250: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	120, // 251: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 252: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	83,  // 253: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	118, // 254: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 255: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 256: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	122, // 257: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	121, // 258: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	242, // 259: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	120, // 260: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 261: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	118, // 262: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 263: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 264: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	243, // 265: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	244, // 266: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	243, // 267: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 268: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	243, // 269: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 270: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	243, // 271: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	141, // 272: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	243, // 273: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	243, // 274: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 275: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	243, // 276: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	158, // 277: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	148, // 278: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	159, // 279: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 280: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	149, // 281: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	159, // 282: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	120, // 283: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	98,  // 284: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 285: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 286: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	102, // 287: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	104, // 288: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	111, // 289: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	116, // 290: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	123, // 291: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	125, // 292: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	127, // 293: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	129, // 294: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	131, // 295: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	133, // 296: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	135, // 297: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	137, // 298: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	139, // 299: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	142, // 300: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	144, // 301: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	146, // 302: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	148, // 303: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	150, // 304: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	152, // 305: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	156, // 306: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	154, // 307: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	100, // 308: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 309: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 310: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	103, // 311: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	105, // 312: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	112, // 313: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	117, // 314: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	124, // 315: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	126, // 316: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	128, // 317: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	130, // 318: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	132, // 319: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	134, // 320: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	136, // 321: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	138, // 322: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	140, // 323: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	143, // 324: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	145, // 325: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	147, // 326: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	149, // 327: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	151, // 328: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	153, // 329: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	157, // 330: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	155, // 331: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	308, // [308:332] is the sub-list for method output_type
-	284, // [284:308] is the sub-list for method input_type
-	284, // [284:284] is the sub-list for extension type_name
-	284, // [284:284] is the sub-list for extension extendee
-	0,   // [0:284] is the sub-list for field type_name
+	187, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	188, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 68: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	67,  // 69: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 70: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 71: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 72: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 73: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	189, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 75: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 76: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 77: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	190, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	186, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	36,  // 80: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	191, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	29,  // 82: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	192, // 83: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	38,  // 84: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	40,  // 85: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	193, // 86: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	194, // 87: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	159, // 88: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 89: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	188, // 90: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	61,  // 91: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	62,  // 92: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	64,  // 93: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	65,  // 94: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	66,  // 95: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	74,  // 96: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	75,  // 97: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	76,  // 98: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	82,  // 99: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	97,  // 100: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	84,  // 101: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	86,  // 102: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	85,  // 103: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	93,  // 104: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	94,  // 105: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	81,  // 106: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	68,  // 107: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	71,  // 108: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 109: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	88,  // 110: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	91,  // 111: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	89,  // 112: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	90,  // 113: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	92,  // 114: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	58,  // 115: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	195, // 116: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	196, // 117: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	197, // 118: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	198, // 119: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	199, // 120: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	200, // 121: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	201, // 122: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	202, // 123: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	203, // 124: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	204, // 125: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	42,  // 126: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	205, // 127: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 128: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 129: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 130: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 131: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 132: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	37,  // 133: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	39,  // 134: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	206, // 135: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	207, // 136: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	208, // 137: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	209, // 138: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	210, // 139: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	211, // 140: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	212, // 141: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	213, // 142: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	214, // 143: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	215, // 144: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	216, // 145: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	217, // 146: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	218, // 147: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	219, // 148: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	220, // 149: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	189, // 150: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	221, // 151: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	218, // 152: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	189, // 153: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	63,  // 154: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	218, // 155: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	219, // 156: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	189, // 157: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	67,  // 158: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	219, // 159: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	190, // 160: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	222, // 161: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	223, // 162: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	186, // 163: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	219, // 164: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 165: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	224, // 166: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	70,  // 167: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	69,  // 168: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	73,  // 169: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	72,  // 170: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	189, // 171: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	189, // 172: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	190, // 173: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	223, // 174: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	225, // 175: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	225, // 176: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	226, // 177: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	224, // 178: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	227, // 179: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	228, // 180: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	186, // 181: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	229, // 182: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	77,  // 183: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	230, // 184: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	186, // 185: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	227, // 186: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	231, // 187: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	79,  // 188: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	78,  // 189: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	232, // 190: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	220, // 191: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	233, // 192: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 193: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	218, // 194: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	218, // 195: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	189, // 196: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	189, // 197: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	80,  // 198: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	83,  // 199: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	234, // 200: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	189, // 201: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	218, // 202: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	189, // 203: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	87,  // 204: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	96,  // 205: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	218, // 206: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	235, // 207: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	236, // 208: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	237, // 209: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	238, // 210: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	88,  // 211: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	239, // 212: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	96,  // 213: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	95,  // 214: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	222, // 215: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	224, // 216: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	223, // 217: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	232, // 218: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	240, // 219: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	241, // 220: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	219, // 221: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 222: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 223: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	99,  // 224: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	98,  // 225: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 226: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 227: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	101, // 228: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	100, // 229: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	140, // 230: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 231: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	184, // 232: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	106, // 233: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	218, // 234: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	107, // 235: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	108, // 236: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	110, // 237: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	159, // 238: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	189, // 239: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	140, // 240: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	102, // 241: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	103, // 242: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	109, // 243: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	227, // 244: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	218, // 245: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	189, // 246: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	113, // 247: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	114, // 248: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	115, // 249: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	242, // 250: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	234, // 251: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	120, // 252: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 253: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	83,  // 254: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	118, // 255: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	119, // 256: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 257: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	122, // 258: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	121, // 259: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	243, // 260: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	120, // 261: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 262: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	118, // 263: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	119, // 264: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 265: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	244, // 266: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	245, // 267: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	244, // 268: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 269: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	244, // 270: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 271: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	244, // 272: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	141, // 273: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	244, // 274: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	244, // 275: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 276: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	244, // 277: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	158, // 278: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	148, // 279: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	159, // 280: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 281: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	149, // 282: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	159, // 283: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	120, // 284: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	98,  // 285: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 286: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 287: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	102, // 288: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	104, // 289: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	111, // 290: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	116, // 291: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	123, // 292: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	125, // 293: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	127, // 294: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	129, // 295: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	131, // 296: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	133, // 297: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	135, // 298: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	137, // 299: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	139, // 300: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	142, // 301: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	144, // 302: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	146, // 303: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	148, // 304: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	150, // 305: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	152, // 306: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	156, // 307: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	154, // 308: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	100, // 309: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 310: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 311: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	103, // 312: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	105, // 313: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	112, // 314: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	117, // 315: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	124, // 316: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	126, // 317: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	128, // 318: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	130, // 319: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	132, // 320: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	134, // 321: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	136, // 322: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	138, // 323: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	140, // 324: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	143, // 325: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	145, // 326: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	147, // 327: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	149, // 328: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	151, // 329: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	153, // 330: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	157, // 331: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	155, // 332: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	309, // [309:333] is the sub-list for method output_type
+	285, // [285:309] is the sub-list for method input_type
+	285, // [285:285] is the sub-list for extension type_name
+	285, // [285:285] is the sub-list for extension extendee
+	0,   // [0:285] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

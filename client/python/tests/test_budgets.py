@@ -3,9 +3,10 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from cluster import Cluster
 from refusals import not_granted
 
-from raftboard import Error, Item, Stuck
+from raftboard import Error, Item, Stuck, connect
 
 
 def test_a_spent_budget_stops_the_queue_until_it_is_raised(board, caplog):
@@ -63,6 +64,15 @@ def test_a_budgeted_total_inside_a_step_is_charged_and_fails_its_call(board):
     board.post("claims/a", 1)
     board.work("claims/*", lambda lease: [lease.step(name, pay, lease) for name in "abc"], until_empty=True)
     assert board.rules()[0].budgets[0].spent == 3
+
+
+def test_a_limited_token_notices_a_budget_that_it_shares(binary, tmp_path):
+    with Cluster(binary, tmp_path, size=1) as node:
+        node.command("queue", "limit", "claims/**", "--budget", "usd=50")
+        with connect(node.urls, token=node.token("red", "--keys=claims/red/**"), cacert=node.cacert) as board:
+            board.post("claims/red/a", 1)
+            with board.claim("claims/red/a") as lease, pytest.raises(ValueError, match="usd has a budget"):
+                lease.step("pay", lambda: lease.progress(usd=1))
 
 
 def test_a_budgeted_total_in_the_pool_of_a_step_parks_the_item_after_one_payment(board):

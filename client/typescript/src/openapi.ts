@@ -1367,6 +1367,7 @@ export type Rule = {
   rate?: Rate;
   reason?: string;
   recent_grants?: number;
+  shared_budgets?: SharedBudget[];
   warning?: string;
 };
 
@@ -1437,6 +1438,10 @@ export type Settings = {
   max_rounds?: number;
   members?: string[];
   without?: string[];
+};
+
+export type SharedBudget = {
+  name: string;
 };
 
 export type Sidecar = {

@@ -62,6 +62,7 @@ func Rule(row *wirepb.RuleRow) Object {
 		return append(b, Obj("spent", s.Sum(), "reserved", s.Reserved(int(row.Running)), "stops", s.Stops(), "unreported", s.Unreported,
 			"by_operator", s.ByOperator, "since", Time(s.SinceWallMs))...)
 	}))
+	o.AddSet("shared_budgets", Each(row.GetSharedBudgets(), func(s *boardpb.Spending) Object { return Obj("name", s.Budget.Name) }))
 	o.Add("open", r.GetOpen())
 	o.Add("running", row.GetRunning())
 	o.AddSet("recent_grants", row.GetRecentGrants())

@@ -45,7 +45,8 @@ func queueRoutes() group {
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason? warning?
-			changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget]`,
+			changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget] shared_budgets?:[SharedBudget]`,
+		"SharedBudget":   "name",
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Stranded":       "items:int needs key?",

@@ -42,7 +42,8 @@ func shownLease(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 }
 
 // narrowRule is for a rule that governs other keys too, whose items would show in its figures. Only the reader's items count as
-// running. A budget shows only once it is spent, because it then holds those items back, and not by how much it is overdrawn.
+// running. A budget's sum shows only once it is spent, because it then holds those items back, and not by how much it is overdrawn.
+// Until then the reader learns what its jobs need to keep the budget right.
 func narrowRule(b *state.Board, r state.RuleState, row *wirepb.RuleRow) {
 	row.Running, row.RecentGrants = 0, 0
 	prefix := r.Matcher.Prefix()
@@ -54,12 +55,16 @@ func narrowRule(b *state.Board, r state.RuleState, row *wirepb.RuleRow) {
 	})
 	row.Rule.Budgets = nil
 	for _, s := range r.Budgets {
-		if s.IsSpent() {
-			units, fraction := math.Modf(s.Budget.GetLimit())
-			limit := &boardpb.Spent{Units: uint64(units), Nanos: uint32(math.Ceil(fraction * 1e9))}
-			row.Rule.Budgets = append(row.Rule.Budgets, &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs,
-				Spent: []*boardpb.Spent{limit}})
+		if !s.IsSpent() {
+			lenders := slices.DeleteFunc(slices.Clone(s.Lenders), func(key string) bool { return !b.Scope().Reaches(key) })
+			row.SharedBudgets = append(row.SharedBudgets,
+				&boardpb.Spending{Budget: &boardpb.QueueBudget{Name: s.Budget.Name}, PerJob: s.PerJob, Lenders: lenders})
+			continue
 		}
+		units, fraction := math.Modf(s.Budget.GetLimit())
+		limit := &boardpb.Spent{Units: uint64(units), Nanos: uint32(math.Ceil(fraction * 1e9))}
+		row.Rule.Budgets = append(row.Rule.Budgets, &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs,
+			Spent: []*boardpb.Spent{limit}})
 	}
 }
 

@@ -68,7 +68,8 @@ def _budgeted_names(hold: Hold) -> frozenset[str]:
     async def ask() -> frozenset[str]:
         async with asyncio.timeout(BUDGET_PATIENCE):
             rules = (await hold.session.send(get("queues", pattern=hold.grant["key"])))["rules"]
-        return frozenset(budget["name"] for rule in rules for budget in rule.get("budgets", ()))
+        budgets = (budget for rule in rules for kind in ("budgets", "shared_budgets") for budget in rule.get(kind, ()))
+        return frozenset(budget["name"] for budget in budgets)
 
     if hold.budgeted_names is None:
         with suppress(TimeoutError, Unavailable, RateLimited):  # In an outage the total stays one, and gets a warning.
