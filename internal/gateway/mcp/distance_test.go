@@ -67,7 +67,7 @@ func TestRoundTripsOfEachTool(t *testing.T) {
 		takes(3, "bb_finish", args{"lease": lease, "action": "fail", "content": "x"}, "gave")
 		takes(2, "bb_claim", args{"next": "claims/*", "wait": 30}, granted)
 		takes(3, "bb_steer", args{"action": "cancel", "keys": keys[19:]}, "cancelled 1")
-		takes(5, "bb_steer", args{"action": "cancel", "keys": keys}, "cancelled.*News: You no longer hold")
+		takes(6, "bb_steer", args{"action": "cancel", "keys": keys}, "cancelled.*News: You no longer hold") // one asks whether the unchanged keys are items
 		takes(3, "bb_claims", args{"keys": keys}, "1 done, 19 cancelled")
 		takes(1, "bb_append", args{"key": "facts/a", "content": "x", "summary": "s"}, "facts/a@1 — s$")
 		takes(1, "bb_search", args{"query": "x"}, "Hits")
