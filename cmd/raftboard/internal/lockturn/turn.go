@@ -136,6 +136,7 @@ func (p Place) Take(ctx context.Context, paths []string, wait time.Duration, wai
 	var turn *Turn
 	for deadline := time.Now().Add(wait); ; {
 		var busy *Busy
+		var pause time.Duration
 		isFirstTry := turn == nil
 		err := p.guarded(ctx, func() error {
 			turn.End() // the record that waits is replaced
@@ -143,6 +144,8 @@ func (p Place) Take(ctx context.Context, paths []string, wait time.Duration, wai
 			if err != nil {
 				return err
 			}
+			// Each look reads every record. So the more turns wait, the less often each looks, and together they look as often as one.
+			pause = min(pollEvery*time.Duration(len(others)), time.Until(deadline))
 			mine.Within = slices.Concat(p.within, keptAround(others))
 			busy = obstacle(others, mine)
 			mine.Waits = busy != nil
@@ -159,7 +162,7 @@ func (p Place) Take(ctx context.Context, paths []string, wait time.Duration, wai
 			if isFirstTry {
 				waits(busy)
 			}
-			err = concurrent.Sleep(ctx, pollEvery)
+			err = concurrent.Sleep(ctx, pause)
 		}
 		if err != nil {
 			turn.End()
