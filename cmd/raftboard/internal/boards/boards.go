@@ -202,7 +202,9 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 			if h.GetExecution() != "" {
 				table.Title += "   execution " + h.GetExecution()
 			}
-			table.Title += fmt.Sprintf("   digest %x", answer.GetDigest())
+			if len(answer.GetDigest()) > 0 { // a token with --keys gets none
+				table.Title += fmt.Sprintf("   digest %x", answer.GetDigest())
+			}
 			if !a.console.Out.Machine() {
 				table.Title += attachmentsLine(ctx, b, settings, a.remote.Reading())
 			}
@@ -235,9 +237,12 @@ func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts)
 				lease = render.Duration(ns.GetLeaseMs())
 			}
 		}
+		entries := "" // unknown to a token that does not reach the whole namespace
+		if c := jsonform.CountsOf(counts, ns.GetPattern()); c != nil {
+			entries = cli.Num(c.Entries)
+		}
 		t.Row(ns.GetPattern(), jsonform.ModeWord(ns.GetMode()), ns.GetWriter(), lease, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
-			s.GetMaxValueBytes())),
-			cli.Num(jsonform.CountsOf(counts, ns.GetPattern()).GetEntries()), ns.GetPurpose())
+			s.GetMaxValueBytes())), entries, ns.GetPurpose())
 	}
 	return t
 }
