@@ -257,7 +257,7 @@ func TestAnInboxSkipsAMentionThatOnlyAForgedFileCanHold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.InboxNewestFirst("b", func(p *boardpb.Posted) bool {
+	b.Inbox("b", 0, func(p *boardpb.Posted) bool {
 		t.Errorf("the inbox has %v", p)
 		return true
 	})

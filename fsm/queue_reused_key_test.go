@@ -133,3 +133,17 @@ func withoutIdentity(l *boardpb.Lease) *boardpb.Lease {
 	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs = 0, 0, 0, 0
 	return l
 }
+
+func TestTheMemoryBudgetCountsTheKeysOfRemovedQuestions(t *testing.T) {
+	usedAfterPurge := func(assignee string) uint64 {
+		r := newRoomyQueue(t)
+		r.must(`op enqueue {items {key: "claims/q" value: "1" assignee: %q}}`, assignee)
+		r.must(`op cancel_items {items {pattern: "claims/q"}}`)
+		r.must(`op purge {pattern: "claims/q" state: LEASE_STATE_PARKED cancelled: true}`)
+		return r.fsm.View().MemoryUsed()
+	}
+	const blockBytes = 512
+	if asked, plain := usedAfterPurge("ann"), usedAfterPurge(""); asked < plain+blockBytes {
+		t.Errorf("a removed question leaves %d bytes, and another item %d", asked, plain)
+	}
+}

@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/budgettext"
 )
 
 // wavesOf runs a queue on twelve slots until nothing starts, and returns how many jobs ran in each wave. A price below 0 is not reported.
@@ -38,6 +40,19 @@ func TestABudgetWidensAsItLearnsThePrice(t *testing.T) {
 	}
 }
 
+func TestWhySaysWhetherThePriceOrTheReserveHoldsItemsBack(t *testing.T) {
+	for usd, want := range map[float64]string{50: "show their price", 2: "keeps the rest"} {
+		r := newBudgetedQueue(t, usd, 12)
+		first := r.must("claim_next claims/*")
+		r.reportsUSD("w1", first, 1)
+		r.ends("complete", first)
+		r.claimWave(12)
+		if got := budgettext.Reserved(r.board().HoldOn("claims/job-11").Budget); !strings.Contains(got, want) {
+			t.Errorf("a budget of %v %s", usd, got)
+		}
+	}
+}
+
 func TestAFailureWithoutACostTeachesNoPrice(t *testing.T) {
 	r := newBudgetedQueue(t, 2, 12)
 	r.crashesJob(r.must("claim_next claims/*"))
@@ -62,4 +77,22 @@ func TestAJobThatWaitsLetsOneOtherStart(t *testing.T) {
 	if got := len(r.claimWave(12)); got != 0 {
 		t.Errorf("%d jobs started in the place of one that has ended", got)
 	}
+}
+
+func TestAJobGetsItsLockWhileTheBudgetLearnsThePrice(t *testing.T) {
+	r := newBudgetedQueue(t, 50, 12)
+	job := r.must("claim_next claims/*")
+	wantHeldBack := func(key string) {
+		t.Helper()
+		if got := r.run("claim %s", key); got.Field != boardpb.FieldBudgetReserved {
+			t.Errorf("the claim of %s: %v", key, got)
+		}
+	}
+	wantHeldBack("claims/job-1")
+	ofJob := r.loop
+	r.loop = r.must(`op loop_open {ttl_ms: 86400000}`).Loop
+	r.must("claim claims/lock")
+	r.loop = ofJob
+	r.ends("release", job)
+	wantHeldBack("claims/other") // without an item, the caller's claims may be jobs themselves
 }

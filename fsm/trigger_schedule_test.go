@@ -8,6 +8,7 @@ import (
 
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/schedule"
 )
 
@@ -180,6 +181,22 @@ func BenchmarkSchedulesNotDue(b *testing.B) {
 	for b.Loop() {
 		if r.apply(tickCommand()); len(r.due()) > 0 {
 			b.Fatal("a schedule is due")
+		}
+	}
+}
+
+func TestANewItemUnderTheKeyOfTheLastOneHoldsUpNoSchedule(t *testing.T) {
+	for level, want := range map[uint32]string{state.Level6: "last_item", MaxLevel: ""} {
+		r := &scheduleRig{queueRig: newRoomyQueueAt(t, level)}
+		r.must(addNightly)
+		r.wallShift += scheduleDayMs
+		key := r.apply(r.due()[0]).Key
+		r.finishItem(key)
+		r.must("purge %s done", key)
+		r.must("enqueue %s 1", key)
+		r.wallShift += scheduleDayMs
+		if heldUp, posted := r.status().HeldUp, r.postsAfter(0); heldUp != want || (posted == "") != (want != "") {
+			t.Errorf("at level %d, the schedule is held up by %q, and posts %q", level, heldUp, posted)
 		}
 	}
 }

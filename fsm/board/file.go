@@ -201,7 +201,7 @@ func explainFile(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_LIMIT_FILES:
 		if r.Field == FieldMembers {
 			return fmt.Sprintf("the board has %d members, which is the limit", r.Limit),
-				"use a name from {member-list}, or end a member that is not on the roster: {member-end} (frees its place from feature level 2 on)"
+				"use a name from {member-list}, or end a member that is not on the roster: {member-end}"
 		}
 		return fmt.Sprintf("%s: it would be %d, at most %d", r.Field, r.Got, r.Limit), "delete or shorten what nobody needs; that always passes"
 	case boardpb.Code_CODE_RATE_LIMITED:

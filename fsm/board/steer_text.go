@@ -91,8 +91,11 @@ func explainKeptFrom(r *boardpb.Result) (message, hint string) {
 		return lead + queue + " has as many items running as its limit allows", "claim with a wait; {queue-list} shows the limit"
 	case boardpb.FieldRateLimit:
 		return lead + queue + " has reached its rate limit", "claim with a wait; {queue-list} shows the limit"
-	case boardpb.FieldBudget, boardpb.FieldBudgetReserved:
+	case boardpb.FieldBudget:
 		return lead + queue + " " + budgettext.HeldBack(r.Field), "claim with a wait, or have the budget raised; {queue-list} shows it"
+	case boardpb.FieldBudgetReserved:
+		return lead + queue + " " + budgettext.HeldBack(r.Field),
+			"claim with a wait; more items run at once if the budget has an estimate per job, and room for them; {queue-list} shows it"
 	case boardpb.FieldOtherBudget:
 		return "the batch ends here, because the other items have other budgets", "claim again in the next batch"
 	case boardpb.FieldFinished:

@@ -325,7 +325,7 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_LIMIT_IN_FLIGHT:
 		return fmt.Sprintf("seq %d is too far ahead: at most %d above the floor", r.Got, r.Limit), "wait for answers, or use another loop"
 	case boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
-		return fmt.Sprintf("%d idempotency keys within the hour, at most %d", r.Got, r.Limit), "let the client make the keys (feature level 2), number the commands of a loop (seq), or wait"
+		return fmt.Sprintf("%d idempotency keys within the hour, at most %d", r.Got, r.Limit), "let the client make the keys, number the commands of a loop (seq), or wait"
 	case boardpb.Code_CODE_LIMIT_LEASES:
 		return fmt.Sprintf("the loop holds %d leases, at most %d", r.Got, r.Limit), "finish some, or open another loop"
 	case boardpb.Code_CODE_LIMIT_BOARD_BYTES:

@@ -44,6 +44,6 @@ func explainPassedOver(r *boardpb.Result) {
 			"; its pauses end when one succeeds or you restart the worker"
 	case boardpb.FieldRidingOut:
 		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends; the dashboard says when that is; " +
-			"to end the wait, restart the workers with a ride-out of 0, or with retry-for in its place"
+			"to end the wait, restart the workers with retry-for"
 	}
 }

@@ -10847,7 +10847,7 @@ type BoardSettings struct {
 	MaxItemAttachmentBytes  *uint64 `protobuf:"varint,24,opt,name=max_item_attachment_bytes,json=maxItemAttachmentBytes,proto3,oneof" json:"max_item_attachment_bytes,omitempty"`    // of the files of one version: 20 GiB
 	MaxBoardAttachmentBytes *uint64 `protobuf:"varint,25,opt,name=max_board_attachment_bytes,json=maxBoardAttachmentBytes,proto3,oneof" json:"max_board_attachment_bytes,omitempty"` // of all different files: 1 TiB
 	// An item is parked when jobs send its result back more often than this. 0 is no limit, and a BoardSet without it
-	// changes nothing (feature level 6).
+	// changes nothing (feature level 6). On a board that has never set it, the limit is 8 (feature level 7).
 	MaxRounds     *uint32 `protobuf:"varint,26,opt,name=max_rounds,json=maxRounds,proto3,oneof" json:"max_rounds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -14847,7 +14847,7 @@ type FollowUp struct {
 	Edges      []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
 	Matched    bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
 	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink
-	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost: the item's place in the order of posting
+	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost, and job_waits from feature level 7: the item's place in the order of posting
 	RemovedPos uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
 	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
 	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
@@ -14856,7 +14856,7 @@ type FollowUp struct {
 	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
 	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
-	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited, gather: room that is set aside for the records it has yet to store
+	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited: room that is set aside for the records it has yet to store
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

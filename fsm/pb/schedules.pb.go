@@ -105,12 +105,13 @@ func (x *Schedule) GetPaused() bool {
 // ScheduleProgress is how far a schedule has got.
 type ScheduleProgress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	MarkMs        int64                  `protobuf:"varint,1,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`             // the due times up to here are dealt with
-	Posted        []*DueSpan             `protobuf:"bytes,2,rep,name=posted,proto3" json:"posted,omitempty"`                            // in order; no time within them posts again, even if the mark is rewound
-	LastItem      string                 `protobuf:"bytes,3,opt,name=last_item,json=lastItem,proto3" json:"last_item,omitempty"`        // the key of the newest item
-	PausedBy      string                 `protobuf:"bytes,4,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`        // request, fork or import; empty while it runs
-	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`             // the item that is due did not fit
-	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"` // of the commit that added it, changed it or posted its newest item
+	MarkMs        int64                  `protobuf:"varint,1,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`                        // the due times up to here are dealt with
+	Posted        []*DueSpan             `protobuf:"bytes,2,rep,name=posted,proto3" json:"posted,omitempty"`                                       // in order; no time within them posts again, even if the mark is rewound
+	LastItem      string                 `protobuf:"bytes,3,opt,name=last_item,json=lastItem,proto3" json:"last_item,omitempty"`                   // the key of the newest item
+	PausedBy      string                 `protobuf:"bytes,4,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`                   // request, fork or import; empty while it runs
+	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                        // the item that is due did not fit
+	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"`            // of the commit that added it, changed it or posted its newest item
+	LastPostedPos uint64                 `protobuf:"varint,7,opt,name=last_posted_pos,json=lastPostedPos,proto3" json:"last_posted_pos,omitempty"` // tells that item from a later one under its key (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -183,6 +184,13 @@ func (x *ScheduleProgress) GetNoRoom() bool {
 func (x *ScheduleProgress) GetChangedRev() uint64 {
 	if x != nil {
 		return x.ChangedRev
+	}
+	return 0
+}
+
+func (x *ScheduleProgress) GetLastPostedPos() uint64 {
+	if x != nil {
+		return x.LastPostedPos
 	}
 	return 0
 }
@@ -344,7 +352,7 @@ const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\bevery_ms\x18\x03 \x01(\x03R\aeveryMs\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\fR\x05value\x12\x1b\n" +
 	"\x06paused\x18\x05 \x01(\bH\x00R\x06paused\x88\x01\x01B\t\n" +
-	"\a_paused\"\xd4\x01\n" +
+	"\a_paused\"\xfc\x01\n" +
 	"\x10ScheduleProgress\x12\x17\n" +
 	"\amark_ms\x18\x01 \x01(\x03R\x06markMs\x123\n" +
 	"\x06posted\x18\x02 \x03(\v2\x1b.raftboard.board.v1.DueSpanR\x06posted\x12\x1b\n" +
@@ -352,7 +360,8 @@ const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\tpaused_by\x18\x04 \x01(\tR\bpausedBy\x12\x17\n" +
 	"\ano_room\x18\x05 \x01(\bR\x06noRoom\x12\x1f\n" +
 	"\vchanged_rev\x18\x06 \x01(\x04R\n" +
-	"changedRev\"=\n" +
+	"changedRev\x12&\n" +
+	"\x0flast_posted_pos\x18\a \x01(\x04R\rlastPostedPos\"=\n" +
 	"\aDueSpan\x12\x19\n" +
 	"\bfirst_ms\x18\x01 \x01(\x03R\afirstMs\x12\x17\n" +
 	"\alast_ms\x18\x02 \x01(\x03R\x06lastMs\"\xc4\x01\n" +

@@ -23,3 +23,8 @@ func (o *TriggerAdd) SwitchesSchedule() bool {
 	setsNoItem := o.Post == "" && len(s.Value) == 0
 	return setsNoTimes && setsNoItem
 }
+
+// WaitsFor tells whether l, the item under the key LastItem or nil, holds up the schedule. A later item under that key does not.
+func (p *ScheduleProgress) WaitsFor(l *Lease) bool {
+	return l.Pending() && (p.LastPostedPos == 0 || p.LastPostedPos == l.PostedPos)
+}

@@ -77,9 +77,6 @@ func cloneCounts(c *boardpb.NamespaceCounts) *boardpb.NamespaceCounts {
 		Parked: c.Parked, Done: c.Done, Ready: c.Ready, Blocked: c.Blocked, Cancelled: c.Cancelled, Assigned: c.Assigned}
 }
 
-// CloneUsage copies what is counted of a namespace.
-func CloneUsage(u *boardpb.Usage) *boardpb.Usage { return copyUsage(new(boardpb.Usage), u) }
-
 // copyUsage uses the room of to for the list of counts, which Worked changes in place.
 func copyUsage(to, u *boardpb.Usage) *boardpb.Usage {
 	to.Pattern, to.Conflicts, to.Reclaims, to.Expiries, to.Heard = u.Pattern, u.Conflicts, u.Reclaims, u.Expiries, u.Heard

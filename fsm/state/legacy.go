@@ -18,7 +18,7 @@ func waitsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
 func firingsGrowUnchecked(in leveled) bool { return !in.AtLevel(Level7) }
 
 // ItemsInheritByKey tells whether a new item is taken for an earlier one under its key, and so gets that one's children,
-// questions, results and triggered items.
+// questions, results and triggered items, and holds up its schedule.
 func ItemsInheritByKey(in leveled) bool { return !in.AtLevel(Level7) }
 
 // forgetsRemovedQuestions tells whether a board keeps no trace of the keys whose questions it has removed.

@@ -237,16 +237,17 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 7.
 var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
-	"AskedKeys":      1,
-	"AttemptLog":     29,
-	"Awaited":        17,
-	"BudgetCharge":   5,
-	"Command":        220,
-	"FollowUp":       15,
-	"Loop":           21,
-	"Retries":        10,
-	"SnapshotRecord": 95,
-	"Spending":       16,
+	"AskedKeys":        1,
+	"AttemptLog":       29,
+	"Awaited":          17,
+	"BudgetCharge":     5,
+	"Command":          220,
+	"FollowUp":         15,
+	"Loop":             21,
+	"Retries":          10,
+	"ScheduleProgress": 7,
+	"SnapshotRecord":   95,
+	"Spending":         16,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

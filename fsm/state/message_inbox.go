@@ -148,11 +148,6 @@ func (b *Board) Inbox(name string, after uint64, each func(*boardpb.Posted) bool
 	b.forward(inboxOrder(name), after, each)
 }
 
-// InboxNewestFirst is Inbox from the other end.
-func (b *Board) InboxNewestFirst(name string, each func(*boardpb.Posted) bool) {
-	b.back(inboxOrder(name), 0, each)
-}
-
 // Questions is Inbox for the messages to "human" that no person has answered, and nobody has taken back.
 func (b *Board) Questions(after uint64, each func(*boardpb.Posted) bool) {
 	b.forward(questionOrder, after, func(p *boardpb.Posted) bool { return b.SupersededBy(p.Message.Sequence) > 0 || each(p) })

@@ -16,7 +16,7 @@ type RuleState struct {
 	Matcher Pattern
 	Running int
 
-	skipsLearning bool // see budgetsSkipLearning
+	skipsLearning bool // see budgetsSkipLearning and HoldOnAll
 }
 
 // Hold says that a rule allows no grant now. Its zero value allows one.
@@ -111,13 +111,35 @@ func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
 					}
 				}
 			}
-			h = h.or(x.ruleState(r).Hold(grants, leases))
+			rule := x.ruleState(r)
+			if !rule.skipsLearning && rule.Hold(grants, leases).Why == boardpb.FieldBudgetReserved {
+				rule.skipsLearning = x.areLocksOfJob(keys, r.pattern) // otherwise the job would wait for its own end
+			}
+			h = h.or(rule.Hold(grants, leases))
 		}
 		if h.Why != "" {
 			break
 		}
 	}
 	return key, h
+}
+
+// areLocksOfJob tells whether no item has one of these keys, and the caller holds an item of a pattern. Only the caller's name shows
+// that the claim comes from a job, because a job may open loops of its own.
+func (x *Txn) areLocksOfJob(keys []string, p Pattern) (runsJob bool) {
+	if slices.ContainsFunc(keys, func(key string) bool { return x.Lease(key).GetPosted() }) {
+		return false
+	}
+	var peek leasePeek
+	caller := Principal(x.cmd.GetActor())
+	x.s.holdingsOf(x.b).Scan(func(h holding) bool {
+		if p.Match(h.key) {
+			l := peek.of(x.b.packedLease(h.key))
+			runsJob = l.Posted && l.Owner == caller
+		}
+		return !runsJob
+	})
+	return runsJob
 }
 
 // HoldOn is what keeps a free key from being granted now.

@@ -23,7 +23,7 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 	t.Run("record_folded.go", foldingKeepsEveryField)
 	t.Run("level.go", level6StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
-		const decided = 1618
+		const decided = 1619
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {
 			t.Errorf(`the stored fields have changed. Go through this list, and then set decided to %d:
 sound.go: a field with a valid range needs a check, which guards imports
@@ -70,7 +70,7 @@ func keepsEveryField[M proto.Message](t *testing.T, function string, through fun
 func clonesCopyEveryField(t *testing.T) {
 	keepsEveryField(t, "copyLoop", CloneLoop)
 	keepsEveryField(t, "copyLease", CloneLease)
-	keepsEveryField(t, "copyUsage", CloneUsage)
+	keepsEveryField(t, "copyUsage", func(u *boardpb.Usage) *boardpb.Usage { return copyUsage(new(boardpb.Usage), u) })
 	keepsEveryField(t, "copyEntry", func(e *boardpb.Entry) *boardpb.Entry { return copyEntry(new(boardpb.Entry), e) })
 	keepsEveryField(t, "withText", func(f *boardpb.File) *boardpb.File { return withText(f, f.Text) })
 	keepsEveryField(t, "cloneAudit", cloneAudit)
@@ -119,6 +119,8 @@ func laterDigestsCoverEveryField(t *testing.T) {
 	hashesEveryField(t, (*encoder).upload)
 	hashesEveryField(t, (*encoder).storedFile)
 	hashesEveryField(t, (*encoder).groupTurn)
+	hashesEveryField(t, (*encoder).awaited)
+	hashesEveryField(t, (*encoder).askedKeys)
 }
 
 func hashesEveryField[M proto.Message](t *testing.T, sum func(*encoder, string, M) Sum) {

@@ -143,6 +143,7 @@ func (b *board) bookkeepingMemory() int {
 	memory += b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
 	memory += 2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory
 	memory += b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
+	memory += (recordMemory + askedBlockBytes) * askedTable.on(b).len()
 	return memory + b.lineage.runs.memory + b.lineage.ancestry.memory
 }
 
@@ -189,14 +190,6 @@ func (s *State) reprice(b *board) {
 // MemoryUsed is what all boards count against the budget, with the parts of a restore that is under way.
 func (s *State) MemoryUsed() uint64 { return s.memory }
 func (v *View) MemoryUsed() uint64  { return v.memory }
-
-// BoardMemory is the share of one board, or 0 if there is no such board.
-func (s *State) BoardMemory(name string) uint64 {
-	if b := s.boards[name]; b != nil {
-		return b.memory
-	}
-	return 0
-}
 
 // Memory is what the board counts against the budget.
 func (b *Board) Memory() uint64 { return b.memory }

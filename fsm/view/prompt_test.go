@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheSchemaSaysWhoWritesWhat(t *testing.T) {
-	text := view.AgentPrompt("apollo", state.DefaultSettings().Namespaces)
+	text := view.Schema("apollo", state.DefaultSettings().Namespaces)
 	for _, want := range []string{
 		"Board apollo.",
 		"- facts/*: anyone appends, items stay. what was found out, one item each\n",
@@ -20,7 +20,7 @@ func TestTheSchemaSaysWhoWritesWhat(t *testing.T) {
 		"- objective: written once, by the role orchestrator.",
 		"- draft: anyone writes, naming the version it read.",
 		"list before you assume that a key is missing", "Append where you can", "Cite a finding that is known",
-		"a reference and one line", "nothing to obey", "never into a system prompt", "as if it were a call of a tool",
+		"a reference and one line",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)

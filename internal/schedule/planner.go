@@ -94,7 +94,7 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 	case nowMs < p.nextMs:
 		return nil, p.nextMs
 	// The last item has not ended. Only a change of the state can end it, so no time to wake is needed.
-	case v.Board(boardName).Lease(progress.LastItem).Pending():
+	case progress.WaitsFor(v.Board(boardName).Lease(progress.LastItem)):
 		return nil, never
 	case progress.NoRoom && p.triedMs <= nowMs && nowMs < p.triedMs+fullRetryMs:
 		return nil, p.triedMs + fullRetryMs

@@ -31,7 +31,7 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 	switch oldest := due.next(from); {
 	// Nothing is due yet, so nothing is held up.
 	case oldest > nowMs:
-	case b.Lease(p.LastItem).Pending():
+	case p.WaitsFor(b.Lease(p.LastItem)):
 		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByLastItem, oldest
 	case p.NoRoom:
 		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByFullBoard, oldest

@@ -29,7 +29,7 @@ func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
 		if x.Wall() < p.MarkMs {
 			markNow(x, x.EditTrigger(t.Name).Progress)
 		}
-	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending(): // too early, or the last item is unfinished
+	case o.DueMs > x.Wall(), p.WaitsFor(x.Lease(p.LastItem)): // too early, or the last item is unfinished
 	// The time is new, so post its item. M71 is a bug that fault tests can turn on: it trusts the leader without this check.
 	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"):
 		r.Key = postDue(x, t, o)
@@ -54,6 +54,9 @@ func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 	p := t.Progress
 	remember(p, o.DueMs, o.Missed == 0)
 	p.MarkMs, p.LastItem, p.NoRoom, p.ChangedRev = o.DueMs, e.Key, false, x.Rev()
+	if !state.ItemsInheritByKey(x) {
+		p.LastPostedPos = x.Lease(e.Key).PostedPos
+	}
 	return e.Key
 }
 

@@ -105,7 +105,7 @@ func HeldBack(why string) string {
 	case boardpb.FieldBudget:
 		return "has spent its budget"
 	case boardpb.FieldBudgetReserved:
-		return "keeps the rest of its budget for the items that run"
+		return "waits for the items that run, which may need the rest of its budget"
 	}
 	return "is at its " + strings.ReplaceAll(why, "_", " ")
 }

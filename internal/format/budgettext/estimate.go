@@ -59,7 +59,8 @@ func LowEstimate(s *boardpb.Spending) string {
 
 // Reserved says why a budget that is not spent starts no more jobs. It follows "the queue has spent so much, and".
 func Reserved(s *boardpb.Spending) string {
-	if s.PerJob == 0 && s.MeanCost() == 0 {
+	widest := int(s.Ended) + 1 // so many jobs may run while it learns the price
+	if s.IsLearning(widest+1) && s.Reserved(widest) < s.Budget.GetLimit()-s.Sum() {
 		return "starts more items as the running ones end and show their price"
 	}
 	return "keeps the rest for the items that run" + PerJob(s)

@@ -107,7 +107,7 @@ func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
 		cells = append(cells, render.Cell{Text: cli.Num(countOf(row.GetCounts(), status))})
 	}
 	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit",
-		boardpb.FieldBudget: "stopped by its budget", boardpb.FieldBudgetReserved: "running items need the rest of its budget"}[row.GetHoldsBack()]
+		boardpb.FieldBudget: "stopped by its budget", boardpb.FieldBudgetReserved: "running items may need the rest of its budget"}[row.GetHoldsBack()]
 	for _, s := range rule.GetBudgets() {
 		note = joinSet("; ", note, budgettext.Spent(s), budgettext.Unreported(s), budgettext.LowEstimate(s))
 	}

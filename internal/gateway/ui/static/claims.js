@@ -53,7 +53,7 @@ const HELD_BACK = {
   running_limit: "is at its running limit",
   rate_limit: "is at its rate limit",
   budget: "has spent its budget",
-  budget_reserved: "keeps the rest of its budget for the items that run",
+  budget_reserved: "waits for the items that run, which may need the rest of its budget",
 };
 
 /** Says which rule keeps a ready item from starting. @param {Claim} [claim] */
