@@ -164,8 +164,7 @@ func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 func (a *app) demoNodeCommand() *cobra.Command {
 	c := a.nodeCommand()
 	c.Use, c.Hidden, c.Short = "demo-node", true, "A node of a program that runs a cluster; it ends when its standard input closes"
-	// The nodes share their working directory, so this relative path gives them one store of attachments. The parent cannot pass
-	// --attachments itself, because it may start an older release, which lacks the flag.
+	// The nodes share their working directory, so this relative path gives them one store of attachments.
 	_ = c.Flags().Lookup("attachments").Value.Set("attachments")
 	serve := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {

@@ -3,6 +3,7 @@ package steer
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -30,8 +31,9 @@ func (a *app) editCommand() *cobra.Command {
 	var c *cobra.Command
 	c = a.itemCommand(cli.Verb{Use: "edit KEY|PATTERN", Short: "Change the priority, delay, prerequisites, assignee or input of items",
 		Long: `edit changes only what its flags name. --needs '', --after '' and --for '' clear, and --delay 0 ends a delay.
-edit leaves held items alone, and refuses a change that would make an item wait for itself. A single key
-may also be done or cancelled, so you can correct its input before you retry it.
+If a pattern has held items, edit changes the others, and exits with 4. It refuses a change that would
+make an item wait for itself. A single key may also be done or cancelled, so you can correct its input
+before you retry it.
 
 --attach and --detach take a single key, and keep its other files. A file replaces one of the same name.
 
@@ -57,6 +59,9 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 					return a.console.Hint("an item that has ended has no delay; first run {retry $key --status $status}", key, status.Word())
 				}
 				return ""
+			},
+			missesHeld: func() bool { // a held item has no delay to end
+				return !reflect.DeepEqual(changes, client.Changes{Delay: new(time.Duration(0)), Reason: changes.Reason})
 			},
 			mayRestart: true,
 			afterwards: a.mentionDone,

@@ -31,6 +31,8 @@ type action struct {
 	remarks func(s selection, total client.Steered) string
 	// instead says what to do with a single item that has the wrong status. It returns "" if --status is enough.
 	instead func(key string, status boardpb.ItemStatus) string
+	// missesHeld, if set, tells whether the held items still lack the change afterwards.
+	missesHeld func() bool
 	// mayRestart says that the action can make a job start afresh, so that it forgets its stored steps and its children.
 	mayRestart bool
 	// afterwards, if set, tells what follows from the change.
@@ -198,6 +200,11 @@ func (act action) summary(s selection, total client.Steered) string {
 func (a *app) leftOut(act action, s selection, total client.Steered) error {
 	var failure exitcode.Error
 	var reasons, hints []string
+	if total.Held > 0 && act.missesHeld != nil && act.missesHeld() {
+		failure.Status = exitcode.State
+		reasons = append(reasons, cli.CountOf(total.Held, "held item"))
+		hints = append(hints, "repeat the edit when those attempts have ended; if the others are enough, accept the exit status 4")
+	}
 	if total.Skipped > 0 {
 		failure.Status = exitcode.State
 		reasons = append(reasons, cli.CountOf(total.Skipped, "item")+" whose input or prerequisite is lost, or that would form a cycle or exceed max_rounds")
