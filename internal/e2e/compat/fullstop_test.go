@@ -87,7 +87,7 @@ func TestEachReleaseWorksWithThisTreeOrIsToldToUpgrade(t *testing.T) {
 	t.Parallel()
 	// An old node refuses a write with a field that it does not know, so only a worker must be stopped before it begins.
 	for _, mix := range []struct{ node, client, line string }{
-		{oldBinary, newBinary, "work claims/* --until-empty -- cat"},
+		{oldBinary, newBinary, "work claims/* --until-empty -- /bin/cat"},
 		{newBinary, oldBinary, "append facts/a 1"},
 	} {
 		c := startCluster(t, 1, mix.node)
