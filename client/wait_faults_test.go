@@ -4,6 +4,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -29,7 +30,7 @@ func (ts *turns) take(ctx context.Context, claim func(context.Context, client.Cl
 	for ctx.Err() == nil {
 		lease, _, err := claim(ctx, client.ClaimOptions{Duration: time.Hour, Wait: time.Minute})
 		if lease == nil {
-			if err != nil && client.CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE {
+			if !errors.Is(err, client.ErrTimeout) && client.CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE {
 				ts.t.Errorf("claim: %v", err)
 				return
 			}

@@ -19,5 +19,5 @@ func TestABoardRemembersTheNewestTenThousandEstimates(t *testing.T) {
 	r.reportsUSD("w1", grants[0], 0.5)
 	r.wantSpending(0.5, jobs, 0)
 	r.reportsUSD("w1", grants[1], 0.5)
-	r.wantSpending(1, jobs-1, 0)
+	r.wantSpending(1, jobs-0.5, 0) // a crash costs at least the estimate
 }

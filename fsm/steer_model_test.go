@@ -170,7 +170,9 @@ func (w *queueWalk) retryItems() {
 	}
 	back := 0
 	for _, item := range items {
-		if l := w.board().Lease(item.key); l.Pending() && l.Retried.GetNote() == "again" || !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE {
+		l := w.board().Lease(item.key)
+		isClaimable := l.State == boardpb.LeaseState_LEASE_STATE_FREE || l.State == boardpb.LeaseState_LEASE_STATE_HELD
+		if isClaimable && (!l.Posted || l.Retried.GetNote() == "again") {
 			back++
 		}
 	}

@@ -171,10 +171,13 @@ func (c *cluster) wantReleasedBackupsToRestore(binaries ...string) {
 		} {
 			fresh.run(binary, restore)
 			for _, read := range []string{"list -o name", "history results/w1/saved --limit 200 -o jsonl", "get claims/saved-done --raw",
-				"history claims/saved-held -o jsonl", "phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
+				"history claims/saved-held -o jsonl", "phase read saved --raw", "transcript show"} {
 				if got, want := fresh.run(binary, read), c.run(oldBinary, read); !hasAllOf(got, want) {
 					c.t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
 				}
+			}
+			if got := fresh.run(binary, "files view f-1 -o template={{.text}}"); got != "text-saved" {
+				c.t.Errorf("after %s, the shared file holds %q", restore, got)
 			}
 			fresh.wantNextItem("claims/saved-free")
 			fresh.run(binary, "append results/w1/saved 4")
