@@ -47,6 +47,14 @@ def test_a_process_may_lock_inside_the_lock_of_its_parent(board, connect, tempor
         assert inner.communicate()[0].split() == ["src", "src/a/b", ".", "src/b"]
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows shows a process only its parent")
+def test_a_process_may_lock_inside_the_lock_of_its_grandparent(options, board, connect, temporary, start_script):
+    with board.claim("claims/a") as lease, connect().lock("src/a/b/c", lease=lease.handle):
+        inner = f"import raftboard\nboard = raftboard.connect(**{options})\nhandle = {lease.handle!r}" + TRY_LOCKS
+        between = start_script(f"import subprocess, sys\nsubprocess.run([sys.executable, '-c', {inner!r}])")
+        assert between.communicate()[0].split() == ["src", "src/a/b", ".", "src/b"]
+
+
 def test_a_cancelled_lock_keeps_no_other_process_out(options, board, bob, temporary):
     async def give_up(handle):
         async with raftboard.connect_async(**options) as other:

@@ -7,10 +7,12 @@ before it reads the others. So of two that begin together, at least one sees the
 import json
 import os
 import socket
+import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 from ._lease_dir import lease_dir
@@ -34,13 +36,13 @@ class Turn:
             fcntl.flock(self._file, fcntl.LOCK_EX)
         host = socket.gethostname()  # Containers that share the directory have equal process ids.
         self._file.write(json.dumps([[host, self._pid], self._paths]).encode())
-        # The blocks of one process keep each other out by other means. A parent's block may be waiting for its child.
-        passes = [host, self._pid], [host, os.getppid()]
         for path in self._path.parent.glob(f"{_PREFIX}*"):
             # A file that is gone has ended. The process of one that is incomplete has yet to look, and will see ours.
             with suppress(FileNotFoundError, PermissionError, ValueError):
-                process, paths = json.loads(path.read_bytes())
-                if process not in passes and overlap(paths, self._paths) and _is_open(path):
+                (their_host, pid), paths = json.loads(path.read_bytes())
+                # The blocks of one process keep each other out by other means. An ancestor's may be waiting for us.
+                passes = their_host == host and (pid == self._pid or pid in _ancestors(os.getppid()))
+                if not passes and overlap(paths, self._paths) and _is_open(path):
                     return False
         return True
 
@@ -50,6 +52,27 @@ class Turn:
             self._file.close()
             with suppress(OSError):
                 self._path.unlink()
+
+
+@cache
+def _ancestors(parent: int) -> frozenset[int]:
+    """Return the parent and the processes above it, as far as the system shows them."""
+    found: set[int] = set()
+    with suppress(OSError, ValueError):
+        while parent and parent not in found:
+            found.add(parent)
+            parent = _parent_of(parent)
+    return frozenset(found)
+
+
+def _parent_of(pid: int) -> int:
+    if sys.platform == "win32":
+        return 0
+    elif sys.platform == "linux":
+        _state, parent, *_ = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        return int(parent)
+    else:
+        return int(subprocess.run(["ps", "-o", "ppid=", "-p", str(pid)], capture_output=True, check=False).stdout)
 
 
 def _is_open(path: Path) -> bool:
