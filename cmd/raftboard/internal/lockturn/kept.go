@@ -12,23 +12,35 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// A lock without a command outlives its process. Its turn is therefore kept for the process that started it, usually a shell, until
-// that one ends or the paths are unlocked. Everything that this keeper starts is inside the turn.
+// A lock without a command outlives its process. Its turn is therefore kept for its nearest ancestor that still runs, usually a shell,
+// until the paths are unlocked. Everything that this keeper starts is inside the turn. The parent alone would not do, because
+// it may be a wrapper such as timeout.
 
-// Keep makes a turn on the paths last for as long as this process's parent runs. The caller must have a turn on them. Keep does
-// nothing where the system does not show processes.
+// Keep makes a turn on the paths outlast this process. The caller must have a turn on them. Keep does nothing where the system
+// does not show processes.
 func (p Place) Keep(ctx context.Context, paths []string) error {
-	parent, found := platform.FindProcess(os.Getppid())
-	if !found {
+	keepers := p.ancestorsInLoop()
+	if len(keepers) == 0 {
 		return nil
 	}
 	return p.guarded(ctx, func() error {
-		turn, err := p.publish(record{Loop: p.loop, Paths: paths, Keeper: &parent})
+		turn, err := p.publish(record{Loop: p.loop, Paths: paths, Keepers: keepers})
 		if err != nil {
 			return err
 		}
 		return turn.file.Close()
 	})
+}
+
+// ancestorsInLoop lists this process's parent, and above it those that were started with the loop. So a turn ends with its job at the latest.
+func (p Place) ancestorsInLoop() (ancestors []platform.Process) {
+	for a, found := platform.FindProcess(os.Getppid()); found; a, found = platform.FindProcess(a.Parent) {
+		if loop, _ := a.Variable("RAFTBOARD_LOOP"); loop != p.loop && len(ancestors) > 0 {
+			break
+		}
+		ancestors = append(ancestors, a)
+	}
+	return ancestors
 }
 
 // Release takes what is on and below the paths out of the loop's kept turns.
@@ -63,7 +75,7 @@ func (p Place) rewrite(r record) error {
 	return os.WriteFile(path, data, 0o600)
 }
 
-func (r record) isKept() bool { return r.Keeper != nil }
+func (r record) isKept() bool { return len(r.Keepers) > 0 }
 
 // keptAround returns the files of the kept turns that this process is inside.
 func keptAround(turns []record) (files []string) {
@@ -72,7 +84,7 @@ func keptAround(turns []record) (files []string) {
 	}
 	for p, found := platform.FindProcess(os.Getppid()); found && p.ID > 0; p, found = platform.FindProcess(p.Parent) {
 		for _, r := range turns {
-			if r.isKept() && r.Keeper.ID == p.ID {
+			if r.isKept() && r.Keepers[0].ID == p.ID {
 				files = append(files, r.file)
 			}
 		}

@@ -48,11 +48,11 @@ func Inside(file, loop string) (Place, bool) {
 
 // record is the content of a turn's file.
 type record struct {
-	Loop   string
-	Paths  []string
-	Within []string
-	Waits  bool              // the turn has not begun; others read it only to find a deadlock
-	Keeper *platform.Process // of a kept turn
+	Loop    string
+	Paths   []string
+	Within  []string
+	Waits   bool               // the turn has not begun; others read it only to find a deadlock
+	Keepers []platform.Process // of a kept turn, the nearest first
 
 	file string
 }
@@ -280,7 +280,9 @@ func readIfLive(path string) (record, error) {
 	defer func() { _ = file.Close() }()
 	switch err := platform.LockShared(file); {
 	case err == nil:
-		if r, err := readRecord(path); err == nil && r.isKept() && r.Keeper.Runs() {
+		r, err := readRecord(path)
+		if nearest := slices.IndexFunc(r.Keepers, platform.Process.Runs); err == nil && nearest >= 0 {
+			r.Keepers = r.Keepers[nearest:]
 			return r, nil
 		}
 		return record{}, fs.ErrNotExist
