@@ -231,7 +231,7 @@ var serverBugs = []struct {
 			}
 			return []byte(`"mine"`), nil
 		})
-		if err != nil || n != 4 {
+		if r, err = client.SplitOutcome(r, err); err != nil || n != 4 {
 			b.t.Errorf("%d attempts: %v", n, err)
 		}
 		return r.GetOutcome() == boardpb.Outcome_OUTCOME_OK
