@@ -41,6 +41,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 	own["raftboard/internal/fsm/leaseinfo"] = true
 	own["raftboard/internal/format/marktext"] = true
 	own["raftboard/internal/format/duetime"] = true
+	own["raftboard/internal/format/filearchive"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {
