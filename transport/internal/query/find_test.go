@@ -77,7 +77,7 @@ func TestACancelledSearchStopsEarlyAndGivesNoPartialAnswer(t *testing.T) {
 func TestEachHitOfALargeBoardIsTheRecordThatMatched(t *testing.T) {
 	b := boardOfFindings(t, 4000, 10)
 	var answer wirepb.ReadResponse
-	// The values are cut out of the manual, so one may begin with a short word such as "t0".
+	// The values are cut out of the manual, so one may end in a short word such as "t0".
 	if r := find(t.Context(), b, nil, &wirepb.FindQuery{Text: "t101 t123 t399 t299", Limit: 100}, &answer); r != nil || len(answer.GetFind().Hits) != 40 {
 		t.Fatal(r, answer.GetFind().GetTotal())
 	}
