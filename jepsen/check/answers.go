@@ -81,9 +81,9 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 		say(violation("S1", "one %s took effect %d times", op.Kind, len(done)).at(done[1].Index))
 	case op.Outcome == history.OK && len(done) == 0:
 		say(violation("G3", "an acknowledged %s was never applied", op.Kind))
-	case op.Outcome == history.OK && overHTTP && op.Kind == history.Retry && op.Result.Rev == 0: // that route answers only with counts
 	case op.Outcome == history.OK:
-		if what := told(op, done[0]); what != "" {
+		hasOnlyCounts := overHTTP && op.Kind == history.Retry && op.Result.Rev == 0 // that route names no rev or version
+		if what := told(op, done[0]); what != "" && !hasOnlyCounts {
 			say(violation("R2", "the client was told %s", what).at(done[0].Index))
 		}
 	case op.Outcome == history.Failed && len(done) > 0 && !putOff(op, records):

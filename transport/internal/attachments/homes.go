@@ -45,7 +45,8 @@ func (s *Service) settleHome(ctx context.Context) {
 			return
 		}
 		mark, err := s.getMark(ctx)
-		if err == nil && !mark.Forked && mark.Lead == lead && s.Store.Put(ctx, s.homeName(s.Member.Self.Id), []byte(s.Fingerprint)) == nil {
+		leaderOwnsStore := err == nil && !mark.Forked && mark.Lead == lead
+		if leaderOwnsStore && s.Store.Put(ctx, s.homeName(s.Member.Self.Id), []byte(s.Fingerprint)) == nil {
 			return
 		}
 		pause = min(2*pause, rewriteEvery) // a bucket charges for each call

@@ -34,7 +34,12 @@ func placeIn(loop string) (lockturn.Place, error) {
 
 // inherits tells whether this process has the loop from its job or from a lock around it.
 func inherits(loop string) bool {
-	return loop != "" && loop == cli.Getenv("RAFTBOARD_LOOP") && (cli.Getenv(lockturn.Variable) != "" || cli.InheritedJob() != nil)
+	if loop == "" || loop != cli.Getenv("RAFTBOARD_LOOP") {
+		return false
+	}
+	// A user may also have exported the loop by hand.
+	isUnderLock := cli.Getenv(lockturn.Variable) != ""
+	return isUnderLock || cli.InheritedJob() != nil
 }
 
 // changeKept keeps or releases the turn of a lock without a command. Only an inherited loop has such turns: whoever names a loop
