@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -52,7 +53,7 @@ func (l *Lease) refuseBudgetedTotals(totals map[string]float64) (refusal error) 
 	if len(totals) == 0 || l.stepsInPlay.Load() == 0 {
 		return nil
 	}
-	for _, name := range l.budgetedCounts() {
+	for _, name := range l.budgetedCounts(totals) {
 		if total, given := totals[name]; given {
 			refusal = cmp.Or(l.Add(name, total), badCounts(fmt.Sprintf("use Lease.Add(%q, amount)", name),
 				"%s has a budget, so a job cannot set its total inside a step or after a skipped one; %v was added to it instead", name, total))
@@ -61,15 +62,23 @@ func (l *Lease) refuseBudgetedTotals(totals map[string]float64) (refusal error) 
 	return refusal
 }
 
-// budgetedCounts asks the board once for each attempt. In an outage it knows of none, and a total then gets only a warning.
-func (l *Lease) budgetedCounts() []string {
-	const patience = 2 * time.Second
+// budgetedCounts asks the board once for each attempt. An outage holds the job up only if one of the totals would replace another,
+// because the first is charged the same whether it is set or added.
+func (l *Lease) budgetedCounts(totals map[string]float64) []string {
+	const briefly, wholeOutage = 2 * time.Second, 30 * time.Minute
 	if known := l.budgeted.Load(); known != nil {
 		return *known
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	names, err := l.loop.b.BudgetedCounts(ctx, l.Key())
+	ask := func(ctx context.Context, patience time.Duration) ([]string, error) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		return l.loop.b.BudgetedCounts(ctx, l.Key())
+	}
+	names, err := ask(context.Background(), briefly)
+	if err != nil && slices.ContainsFunc(slices.Collect(maps.Keys(totals)), l.batchLog().HasTotal) {
+		l.warn("Progress waits for the board, to learn which counts have a budget")
+		names, err = ask(l.Context(), wholeOutage)
+	}
 	if err == nil {
 		l.budgeted.Store(&names)
 	}

@@ -64,6 +64,22 @@ func TestABudgetedTotalInsideAStepIsChargedAndFailsItsCall(t *testing.T) {
 	})
 }
 
+func TestBudgetedTotalsInsideAStepAddUpDuringAnOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		b.rule(&boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(9.0)}}})
+		var ran []string
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, stepsOf(&ran, func(l *client.Lease, _ string) (string, error) {
+			b.loseAnswersFor(20 * time.Second)
+			b.wantError(l.Progress("", map[string]float64{"usd": 1}), nil)
+			b.wantError(l.Progress("", map[string]float64{"usd": 1}), client.ErrBadRequest)
+			return "1", nil
+		}, "a"), "jobs/a 1 done"), nil)
+		b.wantSum("jobs/a", 2)
+	})
+}
+
 func TestLargeResultsOfABatchArriveWithTheirCosts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

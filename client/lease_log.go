@@ -47,7 +47,7 @@ func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.work
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
 // report, if any. Inside a step or after a skipped one, a count that has a budget is added, and returns ErrBadRequest. To know
-// that, the first such call waits for the board, for two seconds at most.
+// that, the first such call asks the board. In an outage, it waits only if its total would replace another.
 func (l *Lease) Progress(text string, counts map[string]float64) error {
 	for name, n := range counts {
 		if err := checkCount(name, n); err != nil {

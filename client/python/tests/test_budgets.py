@@ -66,6 +66,21 @@ def test_a_budgeted_total_inside_a_step_is_charged_and_fails_its_call(board):
     assert board.rules()[0].budgets[0].spent == 3
 
 
+def test_budgeted_totals_inside_a_step_add_up_during_an_outage(board, relay, caplog):
+    def pay(lease):
+        lease.progress(usd=1)
+        with pytest.raises(ValueError, match="usd has a budget"):
+            lease.progress(usd=1)
+
+    board.limit_queue("claims/*", budget="usd=50")
+    board.post("claims/a", 1)
+    relay.on_answer = lambda request: b"/queues?" not in request or "waits for the board" in caplog.text
+    with relay.board.claim("claims/a") as lease:
+        lease.step("pay", pay, lease)
+        lease.complete(1)
+    assert board.rules()[0].budgets[0].spent == 2
+
+
 def test_a_limited_token_notices_a_budget_that_it_shares(binary, tmp_path):
     with Cluster(binary, tmp_path, size=1) as node:
         node.command("queue", "limit", "claims/**", "--budget", "usd=50")

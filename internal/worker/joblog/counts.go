@@ -52,6 +52,13 @@ func (l *Log) Doubt(name string, total float64, amidSteps bool) string {
 	return doubt
 }
 
+// HasTotal tells whether the attempt has counted under this name.
+func (l *Log) HasTotal(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.counts[name] != nil
+}
+
 // Carry returns the totals that the board may lack, so that a command which does not end the attempt can take them along.
 // Call answered after that command.
 func (l *Log) Carry() (totals []*boardpb.Count, answered func()) {

@@ -3,6 +3,7 @@
 import asyncio
 import sys
 from collections.abc import Mapping
+from concurrent.futures import wait
 from contextlib import suppress
 
 from ._engine import BlockingRunner, drive
@@ -14,6 +15,7 @@ from ._totals import Totals, checked_counts
 
 ADD_EXAMPLE = "lease.add(usd=0.02)"
 BUDGET_PATIENCE = 2.0  # How long a job waits to hear which of its counts have a budget.
+BUDGET_PAUSE = 0.5  # How long it pauses before it asks again.
 
 
 def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
@@ -54,7 +56,7 @@ def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
     """Among steps, each total would replace the cost of the step before it. The money is spent, so it is added."""
     if not totals or not (_is_in_step(hold) or hold.steps.resumed):
         return
-    names = _budgeted_names(hold)
+    names = _budgeted_names(hold, totals)
     if budgeted := {name: total for name, total in totals.items() if name in names}:
         add_amounts(hold, budgeted)
         name, total = next(iter(budgeted.items()))
@@ -64,17 +66,30 @@ def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
         raise error
 
 
-def _budgeted_names(hold: Hold) -> frozenset[str]:
+def _budgeted_names(hold: Hold, totals: Mapping[str, float]) -> frozenset[str]:
+    """Ask the board once for each attempt.
+
+    An outage holds the job up only if one of the totals would replace another, because the first is charged the same
+    whether it is set or added.
+    """
+
     async def ask() -> frozenset[str]:
         async with asyncio.timeout(BUDGET_PATIENCE):
             rules = (await hold.session.send(get("queues", pattern=hold.grant["key"])))["rules"]
         budgets = (budget for rule in rules for kind in ("budgets", "shared_budgets") for budget in rule.get(kind, ()))
         return frozenset(budget["name"] for budget in budgets)
 
-    if hold.budgeted_names is None:
-        with suppress(TimeoutError, Unavailable, RateLimited):  # In an outage the total stays one, and gets a warning.
+    while hold.budgeted_names is None:
+        try:
             hold.budgeted_names = drive(BlockingRunner()(ask()))
-    return hold.budgeted_names or frozenset()
+        except (TimeoutError, Unavailable, RateLimited):
+            replaces = not totals.keys().isdisjoint(hold.attempt_log.totals().values)
+            if not replaces or hold.ended or hold.loss() or hold.halted.done():
+                return frozenset()
+            if hold.steps.is_first_time(_budgeted_names):
+                hold.warn("progress waits for the board, to learn which counts have a budget")
+            wait([hold.halted], BUDGET_PAUSE)
+    return hold.budgeted_names
 
 
 def _is_in_step(hold: Hold) -> bool:

@@ -85,11 +85,25 @@ func (a *app) budgetedAmidSteps(ctx context.Context, held *boardpb.LeaseRef, tot
 	if len(totals) == 0 || !countFileOf(held).AmidSteps() {
 		return nil
 	}
-	var names []string
-	if b, err := a.remote.Board(ctx); err == nil {
-		names, _ = b.BudgetedCounts(ctx, held.Key) // in an outage the total stays one, and gets a warning
+	names, err := a.budgetedCounts(ctx, held.Key)
+	// An outage holds the job up only if a total would replace another, because the first is charged the same whether it is set or added.
+	earlier := countFileOf(held).Read().Totals
+	replacing := slices.IndexFunc(totals, func(total *boardpb.Count) bool { return earlier[total.Name] != nil })
+	if exitcode.From(err) == exitcode.Unavailable && replacing >= 0 && a.dialForJob() == nil {
+		a.console.Warn("waiting for the board, to learn whether %s has a budget", totals[replacing].Name)
+		patient, cancel := context.WithTimeout(ctx, addPatience)
+		defer cancel()
+		names, _ = a.budgetedCounts(patient, held.Key) // a job that is stopped meanwhile must still note its total
 	}
 	return slices.DeleteFunc(slices.Clone(totals), func(total *boardpb.Count) bool { return !slices.Contains(names, total.Name) })
+}
+
+func (a *app) budgetedCounts(ctx context.Context, key string) ([]string, error) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return b.BudgetedCounts(ctx, key)
 }
 
 // chargeAndRefuse stores a call's news with the budgeted totals as amounts, since that money has been spent, and then fails the call.
