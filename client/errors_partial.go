@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,10 @@ func (b *Board) refuseIfPartial(ctx context.Context, items Selection, total Stee
 	if items.DryRun {
 		return total, nil
 	}
-	unknown := b.noItems(ctx, items.Keys, total.Changed)
+	unknown, err := b.noItems(ctx, items.Keys, total.Changed)
+	if err != nil {
+		return total, uncheckedKeys(total, err)
+	}
 	total.Unknown = uint64(len(unknown))
 	copy(total.unknownKeys[:], unknown)
 	var reasons []string
@@ -70,16 +74,23 @@ func (b *Board) refuseIfPartial(ctx context.Context, items Selection, total Stee
 		Message: fmt.Sprintf("%d of the selected items were changed, and %d were left alone", total.Changed, left), Hint: strings.Join(reasons, "; ")}}
 }
 
-// noItems returns those of the keys that are no items. The board passes over such a key unless it stands alone. The change has been
-// made by now, so a read that fails finds none.
-func (b *Board) noItems(ctx context.Context, keys []string, changed uint64) []string {
+// noItems returns those of the keys that are no items. The board passes over such a key unless it stands alone.
+func (b *Board) noItems(ctx context.Context, keys []string, changed uint64) ([]string, error) {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	if len(keys) < 2 || changed >= uint64(len(keys)) {
-		return nil
+		return nil, nil
 	}
 	found, err := b.ItemsByKey(ctx, keys)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return slices.DeleteFunc(keys, func(key string) bool { return found[key] != nil })
+	return slices.DeleteFunc(keys, func(key string) bool { return found[key] != nil }), nil
+}
+
+// uncheckedKeys is the error of a call that has made its changes, but cannot tell whether its other keys are mistyped. The read's own
+// error would say that nothing was done.
+func uncheckedKeys(total Steered, read error) error {
+	return &Error{cause: read, Result: &boardpb.Result{Code: cmp.Or(CodeOf(read), boardpb.Code_CODE_UNAVAILABLE), Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
+		Message: fmt.Sprintf("%d of the selected items were changed, but the other keys could not be looked up: %v", total.Changed, read),
+		Hint:    "check that those keys are items"}}
 }

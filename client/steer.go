@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"time"
 
@@ -149,6 +150,11 @@ type Changes struct {
 	Attachments *[]*boardpb.Attachment // replaces the files of the input
 }
 
+// OnlyEndsDelays tells whether the changes are whole without the held items, which have no delay to end.
+func (c Changes) OnlyEndsDelays() bool {
+	return reflect.DeepEqual(c, Changes{Delay: new(time.Duration(0)), Reason: c.Reason})
+}
+
 // Edit changes the selected items that nobody holds. A pattern takes ready, delayed, blocked and parked items
 // by default. A change that would make an item wait for itself is refused before any item changes.
 // It works as [Board.Cancel] does.
@@ -181,6 +187,9 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 	total, err := b.steer(ctx, items, command)
 	if err != nil {
 		return total, err
+	}
+	if changes.OnlyEndsDelays() {
+		return b.refuseIfPartial(ctx, items, total, 0)
 	}
 	return b.refuseIfPartial(ctx, items, total, total.Held)
 }

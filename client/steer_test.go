@@ -114,6 +114,9 @@ func TestSteeringThatLeavesItemsAloneIsAnError(t *testing.T) {
 		if did, err := b.Edit(ctx, both, urgent); !errors.Is(err, client.ErrPartial) || did != (client.Steered{Changed: 1, Held: 1}) {
 			t.Errorf("an edit of a held item: %+v, %v", did, err)
 		}
+		if did, err := b.Edit(ctx, both, client.Changes{Delay: new(time.Duration(0))}); err != nil {
+			t.Errorf("a held item has no delay to end: %+v, %v", did, err)
+		}
 		if did, err := b.Cancel(ctx, both, client.CancelOptions{}); err != nil || did != (client.Steered{Changed: 2, Held: 1}) {
 			t.Errorf("a cancel of a held item: %+v, %v", did, err)
 		}
@@ -121,6 +124,20 @@ func TestSteeringThatLeavesItemsAloneIsAnError(t *testing.T) {
 		did, err := b.Retry(ctx, mistyped, client.RetryOptions{})
 		if !errors.Is(err, client.ErrPartial) || did.Changed != 1 || fmt.Sprint(did.UnknownKeys()) != "[jobs/c]" {
 			t.Errorf("a retry of a mistyped key: %+v, %v", did, err)
+		}
+	})
+}
+
+func TestACancelThatCannotLookUpItsUnchangedKeysSaysSo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		mistyped := client.Selection{Keys: []string{"jobs/a", "jobs/c"}, Progress: func(client.Steered) { b.loseAnswersFor(6 * time.Second) }}
+		did, err := b.Cancel(ctx, mistyped, client.CancelOptions{})
+		if !errors.Is(err, client.ErrUnavailable) || did.Changed != 1 || !strings.Contains(err.Error(), "1 of the selected items were changed") {
+			t.Errorf("got %+v, %v", did, err)
 		}
 	})
 }

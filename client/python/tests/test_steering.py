@@ -47,6 +47,7 @@ def test_an_edit_changes_only_what_it_names_and_reports_held_items(board):
     assigned = not_granted(board.claim("claims/a", wait=600)).json
     assert (assigned["field"], assigned["holder"]) == ("assigned", "bob")
     with board.claim("claims/b"):
+        assert board.edit("claims/*", delay=0, reason="a held item has no delay to end").held == 1
         edited = refused(board.edit, "claims/*", priority=0, delay=600)
     assert (edited.json["changed"], edited.json["held"]) == (1, 1) and "they are held" in edited.hint
     assert [record(board)[name] for name in ("priority", "status", "for")] == [0, "delayed", "bob"]

@@ -132,6 +132,7 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		n, err = a.board().Edit(keyed, items, changes)
 		did = "set " + strings.Join(fields, ", ") + " of " + counted(n.Changed, "item")
 	}
+	isPartial := errors.Is(err, client.ErrPartial)
 	n, err = client.AllowPartial(n, err)
 	if refused, is := errors.AsType[*client.Error](err); is && n.Changed > 0 {
 		refused.Result.Message += "; before that, the call " + did
@@ -150,7 +151,7 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 	switch {
 	case n.Forbidden > 0:
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
-	case n.Skipped > 0, n.Unknown > 0, in.Action == "edit" && n.Held > 0:
+	case isPartial:
 		return &client.Observation{Outcome: "not_ready", Text: "not_ready: " + out.String()}, nil
 	}
 	return ok("%s", out)

@@ -176,10 +176,12 @@ class SteeringCalls(Client):
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise refused(answer)
         why_skipped = "they have lost their input or a prerequisite, would wait for themselves, or exceed max_rounds"
+        only_ends_delays = body.keys() <= {"delay_ms", "reason"} and body.get("delay_ms") == 0
+        misses_held = verb == "edit" and not only_ends_delays  # A held item has no delay to end.
         left_alone = {
             "only their poster, an orchestrator or an operator may change them": answer.get("forbidden", 0),
             why_skipped: answer.get("skipped", 0),
-            "they are held, so edit them once their attempts end": answer.get("held", 0) if verb == "edit" else 0,
+            "they are held, so edit them once their attempts end": answer.get("held", 0) if misses_held else 0,
         }
         steered = Steered.parse(answer | {"left_alone": sum(left_alone.values())})
         if dry_run:

@@ -3,7 +3,6 @@ package steer
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 
@@ -60,9 +59,7 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 				}
 				return ""
 			},
-			missesHeld: func() bool { // a held item has no delay to end
-				return !reflect.DeepEqual(changes, client.Changes{Delay: new(time.Duration(0)), Reason: changes.Reason})
-			},
+			missesHeld: func() bool { return !changes.OnlyEndsDelays() },
 			mayRestart: true,
 			afterwards: a.mentionDone,
 			remarks: func(s selection, total client.Steered) string {
