@@ -85,7 +85,7 @@ func TestAnInputThatDoesNotFitItsTypeParks(t *testing.T) {
 	for name, c := range map[string]struct{ input, advice string }{
 		"misspelt": {`{"id":1,"user_prompt":"hi"}`, `json:"user_prompt"`},
 		"foreign":  {`{"question":"hi"}`, `json:"question"`},
-		"optional": {`{"id":1,"seen":true}`, ""},
+		"renamed":  {`{"id":1,"question":"hi"}`, `json:",omitzero"`},
 		"extra":    {`{"id":1,"userprompt":"hi","seen":true}`, ""},
 		"lacking":  {`{"id":1}`, ""},
 	} {

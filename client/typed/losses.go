@@ -36,19 +36,15 @@ func (b *Board) warnOnce(kind, text, item string) {
 	}
 }
 
-// decodeInput is decode for an item's input. It also refuses one of which T takes nothing. If the input only has a field that T lacks,
-// and lacks one that T has, both may be optional, so that is logged.
-func decodeInput[T any](b *Board, key string, text []byte) (T, error) {
+// decodeInput is decode for an item's input. It also refuses one that has a field which T lacks, and lacks a required one of T's,
+// because a renamed field would run the job with a zero value.
+func decodeInput[T any](text []byte) (T, error) {
 	input, err := decode[T]("the input", text)
 	if err != nil {
 		return input, err
 	}
 	if mismatch := roundtrip.Mismatched[T](text); mismatch != nil {
-		err := fmt.Errorf("the input does not fit the type %T: %w", input, mismatch)
-		if mismatch.Certain {
-			return input, err
-		}
-		b.warnOnce(fmt.Sprintf("%T%s", input, mismatch.Unset), err.Error(), key)
+		return input, fmt.Errorf("the input does not fit the type %T: %w", input, mismatch)
 	}
 	return input, nil
 }

@@ -104,7 +104,7 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, fn
 	} else if err != nil {
 		return nil, err
 	}
-	if job.Input, err = decodeInput[In](b, job.Key, input); err != nil {
+	if job.Input, err = decodeInput[In](input); err != nil {
 		return nil, client.Permanent(err)
 	}
 	for _, warning := range job.Warnings {
