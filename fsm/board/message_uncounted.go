@@ -8,12 +8,16 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A message is always posted whole, but some of its markers (!propose, ^N, @name) may have no effect, because they are
-// malformed or too many. This file words the warning that the answer then carries.
+// Some markers of a message (!propose, ^N, @name) may have no effect, because they are malformed or too many. This file words the
+// refusal of such a message, and the warning about prose that only looks like a marker.
 
-// FieldUncounted begins Result.Field if a message was posted, but some of its markers had no effect. Result.Got then holds the
-// Uncounted flags below. The ignored words follow in Result.Field, so that the answer to a retry can list them too.
+// FieldUncounted begins Result.Field if some markers of a message have no effect. Result.Got then holds the Uncounted flags below.
 const FieldUncounted = "uncounted"
+
+// UncountedField lists the ignored words in a Result.Field, so that the answer to a retry can name them too.
+func UncountedField(words []string) string {
+	return strings.Join(append([]string{FieldUncounted}, words...), " ")
+}
 
 // These flags say which parts of a message have exceeded their limits. The last one says that the author tried to retract a
 // message and was not allowed to. A trace is a deliberation line, such as one with !propose.
@@ -40,10 +44,8 @@ func explainUncounted(r *boardpb.Result) {
 		parts = append(parts, fmt.Sprintf("the first %d citations outside deliberation lines", state.MaxCites))
 	}
 	var problems []string
-	r.Hint = "post a corrected message if you meant it to count"
 	if len(parts) > 0 {
 		problems = []string{"only " + strings.Join(parts, " and ") + " count"}
-		r.Hint = "post the rest in another message"
 	}
 	if r.Got&UncountedRetraction != 0 {
 		problems = append(problems, "!supersede retracts only your own messages (a supervisor's retracts anybody's), and only on the same desk")
@@ -52,7 +54,18 @@ func explainUncounted(r *boardpb.Result) {
 	for _, word := range strings.Fields(r.Field)[1:] {
 		problems = append(problems, word+" "+whyIgnored(word))
 	}
-	r.Message = r.Key + " was posted, but " + strings.Join(problems, "; ")
+	const asText = ", or put text that is no vote or mention between two lines of ```"
+	switch isPosted, isTooMuch := r.Outcome == boardpb.Outcome_OUTCOME_OK, len(parts) > 0; {
+	case isPosted && isTooMuch:
+		r.Message, r.Hint = r.Key+" was posted, but ", "post the rest in another message"
+	case isPosted:
+		r.Message, r.Hint = r.Key+" was posted, but ", "post a corrected message if you meant it to count"
+	case isTooMuch:
+		r.Message, r.Hint = "the message was not posted, because ", "split it"+asText
+	default:
+		r.Message, r.Hint = "the message was not posted, because ", "correct that line"+asText
+	}
+	r.Message += strings.Join(problems, "; ")
 }
 
 func whyIgnored(word string) string {

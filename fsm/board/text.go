@@ -16,7 +16,7 @@ import (
 //
 // The functions that it calls give the hint as a template of package hint, with the arguments of hintArgument.
 func Explain(r *boardpb.Result) *boardpb.Result {
-	if r.Outcome == boardpb.Outcome_OUTCOME_OK && strings.HasPrefix(r.Field, FieldUncounted) {
+	if strings.HasPrefix(r.Field, FieldUncounted) {
 		explainUncounted(r)
 	}
 	if r.Message != "" || r.Outcome == boardpb.Outcome_OUTCOME_OK {

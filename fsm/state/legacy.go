@@ -24,5 +24,8 @@ func ItemsInheritByKey(in leveled) bool { return !in.AtLevel(Level7) }
 // forgetsRemovedQuestions tells whether a board keeps no trace of the keys whose questions it has removed.
 func forgetsRemovedQuestions(in leveled) bool { return !in.AtLevel(Level7) }
 
+// PostsUncountedMarkers tells whether a message is posted although a vote, a retraction or a mention in it has no effect.
+func PostsUncountedMarkers(in leveled) bool { return !in.AtLevel(Level7) }
+
 // mixesLogsUnrecorded tells whether neither a loop nor a log records which items one job may have run together.
 func mixesLogsUnrecorded(in leveled) bool { return !in.AtLevel(Level7) }

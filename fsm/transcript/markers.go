@@ -12,7 +12,7 @@ import (
 
 // A message can carry markers. A line that begins with a keyword such as !propose is a trace, which counts in a decision,
 // and ^N cites message N. This file collects the citations, and the words that look like markers but have no effect, so
-// that the answer can warn of them.
+// that the board can refuse a vote that would not count, and warn of such a word in prose.
 
 // A warning is stored with the answer, so it names only a few short words.
 const (
@@ -24,8 +24,11 @@ const (
 type markers struct {
 	cited   []uint64 // the messages that it rests on
 	ignored []string // words that look like markers and have no effect
+	inVotes []string // such words in lines that are meant as traces
 	flags   uint64   // the board.Uncounted flags: what went beyond a limit or was not allowed
 }
+
+func (m *markers) spoilsMessage() bool { return m.flags != 0 || len(m.inVotes) > 0 }
 
 // readMarkers finds the citations and the mistakes in a new message.
 func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
@@ -44,14 +47,15 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 	})
 	eachLine(said.Message.Content, func(at int, line string) {
 		start := skipSpace(line)
-		found.checkKeyword(line[start:], own)
+		isVote := isMeantAsTrace(line[start:])
+		found.checkKeyword(line[start:], own, isVote)
 		isTrace := traceAt[uint64(at+start)]
 		inLine := 0 // counts the citations in this line
 		for word := range citationWords(line) {
 			// n is the number of the cited message, or 0 if it is not less than own, the number of the new message.
 			switch n, _ := earlier(word[1:], own); {
 			case x.Message(n) == nil && x.RemovalOf(n) == nil:
-				found.ignore(word)
+				found.ignore(word, isVote)
 			case seen[n]: // it is cited already, or retracted
 			case isTrace && inLine == citeCap:
 				found.flags |= board.UncountedCitations
@@ -87,22 +91,32 @@ func citationWords(line string) func(yield func(string) bool) {
 
 // checkKeyword records an ignored word if a line begins like a trace but is not one, or lacks its topic. It also records each >N
 // after the keyword whose N is not the number of an earlier message. own is the number of the new message.
-func (m *markers) checkKeyword(line string, own uint64) {
+func (m *markers) checkKeyword(line string, own uint64, isVote bool) {
 	keyword, rest := cutWord(line)
 	if !looksLikeKeyword(keyword) {
 		return
 	}
 	const mostCites = 1 // only the kind and the topic of the trace matter here
 	if t := traceOf(line, own, mostCites); t == nil || lacksTopic(t) {
-		m.ignore(keyword)
+		m.ignore(keyword, isVote)
 	}
 	// Go through the markers that directly follow the keyword: #topic, ^citation and >target.
-	for word, rest := cutWord(rest); word != "" && strings.Contains("#^>", word[:1]); word, rest = cutWord(rest) {
+	for word, rest := cutWord(rest); isMarker(word); word, rest = cutWord(rest) {
 		if n, number := earlier(word[1:], own); word[0] == '>' && number && n == 0 {
-			m.ignore(word)
+			m.ignore(word, isVote)
 		}
 	}
 }
+
+// isMeantAsTrace tells whether a line begins with a keyword, or with another !word and a marker. Other lines are prose, such as
+// "!important: read this".
+func isMeantAsTrace(line string) bool {
+	keyword, rest := cutWord(line)
+	next, _ := cutWord(rest)
+	return traceKind(keyword) != boardpb.TraceKind_TRACE_KIND_UNSPECIFIED || looksLikeKeyword(keyword) && isMarker(next)
+}
+
+func isMarker(word string) bool { return word != "" && strings.Contains("#^>", word[:1]) }
 
 // looksLikeKeyword tells whether a word begins with ! and an ASCII letter.
 func looksLikeKeyword(word string) bool {
@@ -117,16 +131,24 @@ func lacksTopic(t *boardpb.Trace) bool {
 	return t.Topic == "" && (t.Kind == propose || t.Kind == support)
 }
 
-func (m *markers) ignore(word string) {
+func (m *markers) ignore(word string, isVote bool) {
 	word = strings.Map(func(c rune) rune {
 		if c <= ' ' || c > '~' {
 			return '?'
 		}
 		return c
 	}, word[:min(len(word), maxIgnoredBytes)])
-	if len(m.ignored) < maxIgnoredWords && !slices.Contains(m.ignored, word) {
-		m.ignored = append(m.ignored, word)
+	m.ignored = withWord(m.ignored, word)
+	if isVote {
+		m.inVotes = withWord(m.inVotes, word)
 	}
+}
+
+func withWord(words []string, word string) []string {
+	if len(words) == maxIgnoredWords || slices.Contains(words, word) {
+		return words
+	}
+	return append(words, word)
 }
 
 // addCitations adds the messages that the text cites with ^N to message.Cites, beside the citations that the post lists

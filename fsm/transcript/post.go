@@ -71,6 +71,9 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	if m.Kind == chat && x.AtLevel(state.Level2) {
 		found = readMarkers(x, said)
 		found.flags |= uncounted
+		if found.spoilsMessage() && !state.PostsUncountedMarkers(x) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: board.UncountedField(found.inVotes), Got: found.flags}
+		}
 		if r := found.addCitations(x, m); r != nil {
 			return r
 		}
@@ -83,7 +86,7 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	tell(x, said, key)
 	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Version: m.Sequence}
 	if found.flags != 0 || len(found.ignored) > 0 {
-		r.Field, r.Got = strings.Join(append([]string{board.FieldUncounted}, found.ignored...), " "), found.flags
+		r.Field, r.Got = board.UncountedField(found.ignored), found.flags
 	}
 	return board.Explain(r)
 }

@@ -19,7 +19,6 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/mend"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/login/invite"
 	"raftboard/internal/system/platform"
@@ -109,22 +108,11 @@ func (con *Console) warnEnded(e client.Ended) {
 	con.Warn("warning: your %s (generation %d) ended: %s", what, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
 }
 
-// CheckCounted looks at the answer to a posted message. It returns an error if the message was stored, but a vote, a retraction, a
-// citation or a mention in it had no effect. A word that only looks like a marker, as prose may have, gets a warning.
-func (con *Console) CheckCounted(r *boardpb.Result) error {
-	words := strings.Fields(r.GetField())
-	if First(words) != board.FieldUncounted {
-		return nil
-	}
-	isKeyword := func(word string) bool {
-		keywords := strings.Fields("!propose !support !object !refute !evidence !question !commit !defer !supersede")
-		return slices.ContainsFunc(keywords, func(keyword string) bool { return word == keyword || mend.IsTypo(word, keyword) })
-	}
-	if r.GetGot() == 0 && !slices.ContainsFunc(words, isKeyword) {
+// WarnOfUncounted passes on the board's warning about a posted message, in which a word only looks like a marker.
+func (con *Console) WarnOfUncounted(r *boardpb.Result) {
+	if strings.HasPrefix(r.GetField(), board.FieldUncounted) {
 		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
-		return nil
 	}
-	return &exitcode.Error{Status: exitcode.State, Msg: r.GetMessage(), Hint: r.GetHint()}
 }
 
 // PrintResult writes the answer to a write that was accepted.

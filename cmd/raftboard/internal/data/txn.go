@@ -115,9 +115,8 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 		a.console.Warn("%s", last)
 	}
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
-	var uncounted error
 	for i, inner := range r.GetResults() {
-		uncounted = cmp.Or(uncounted, a.console.CheckCounted(inner))
+		a.console.WarnOfUncounted(inner)
 		if warning := marktext.WriteWarning(inner); warning != "" {
 			a.console.Warn("warning: %s", warning)
 		}
@@ -126,5 +125,5 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 		}
 		table.Row(cli.Num(uint64(i)), inner.GetKey(), cli.Num(inner.GetVersion()), cli.Num(inner.GetGeneration()))
 	}
-	return cmp.Or(a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table}), uncounted)
+	return a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table})
 }

@@ -96,12 +96,12 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	if err != nil {
 		return err
 	}
-	uncounted := a.console.CheckCounted(r)
+	a.console.WarnOfUncounted(r)
 	printRemarks()
 	sent, number := jsonform.Sent(r), r.GetVersion()
-	if wait == 0 || uncounted != nil {
-		return cmp.Or(a.console.Out.Print(render.View{Object: render.From(sent), Names: []string{cli.Num(number)},
-			Text: fmt.Sprintf("sent message %d  rev %d", number, r.GetRev())}), uncounted)
+	if wait == 0 {
+		return a.console.Out.Print(render.View{Object: render.From(sent), Names: []string{cli.Num(number)},
+			Text: fmt.Sprintf("sent message %d  rev %d", number, r.GetRev())})
 	}
 
 	a.console.Warn("sent message %d; %s for an answer", number, cli.Waiting(wait))

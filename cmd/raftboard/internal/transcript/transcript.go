@@ -1,7 +1,6 @@
 package transcript
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -62,7 +61,8 @@ raftboard transcript post 'How large?' --to 1 --as lead`,
 			if err != nil {
 				return err
 			}
-			return cmp.Or(a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev())), a.console.CheckCounted(r))
+			a.console.WarnOfUncounted(r)
+			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "reply to the message with this number")
 	cli.TextFileFlag(c.Flags(), &file)
