@@ -46,6 +46,7 @@ func (s *script) transcriptOperation(cmd *boardpb.Command, verb string, c *call)
 		return false
 	}
 	o := &boardpb.Post{Person: c.flag("person"), Desk: c.opt("desk"), Label: c.opt("label"), Cites: c.list("cites"), Under: &boardpb.Post_NoParent{NoParent: true}}
+	o.To = c.list("names")
 	if c.flag("orphan") {
 		o.Under = nil
 	}

@@ -80,5 +80,8 @@ func whyIgnored(word string) string {
 	if word[0] == '!' {
 		return "is not a keyword (!propose !support !object !refute !evidence !question !commit !defer !supersede)"
 	}
+	if strings.ContainsAny(word, "()[],.;:!?") {
+		return "counts only if no punctuation touches it"
+	}
 	return "names no earlier message"
 }

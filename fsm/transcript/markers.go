@@ -49,6 +49,9 @@ func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
 		start := skipSpace(line)
 		isVote := isMeantAsTrace(line[start:])
 		found.checkKeyword(line[start:], own, isVote)
+		if isVote {
+			found.checkPunctuation(line[start:])
+		}
 		isTrace := traceAt[uint64(at+start)]
 		inLine := 0 // counts the citations in this line
 		for word := range citationWords(line) {
@@ -108,12 +111,36 @@ func (m *markers) checkKeyword(line string, own uint64, isVote bool) {
 	}
 }
 
-// isMeantAsTrace tells whether a line begins with a keyword, or with another !word and a marker. Other lines are prose, such as
-// "!important: read this".
+// checkPunctuation records the words of a vote that would be a ^N or a >N but for the punctuation around them, as in "^12,".
+// It adds no warning, because the answers below level 7 had none.
+func (m *markers) checkPunctuation(line string) {
+	_, rest := cutWord(line)
+	inRun := true // a >N counts only among the markers that directly follow the keyword
+	for word, rest := cutWord(rest); word != ""; word, rest = cutWord(rest) {
+		inRun = inRun && isMarker(word)
+		bare := strings.TrimRight(strings.TrimLeft(word, "(["), ")],.;:!?")
+		if bare != word && isNumbered(bare) && (inRun || bare[0] == '^') {
+			m.inVotes = withWord(m.inVotes, word[:min(len(word), maxIgnoredBytes)])
+		}
+	}
+}
+
+// isMeantAsTrace tells whether a line begins with a keyword, or with another !word and a #topic, ^N or >N. Other lines are prose or
+// code, such as "!important: read this" and a notebook's "!ls > files.txt".
 func isMeantAsTrace(line string) bool {
 	keyword, rest := cutWord(line)
 	next, _ := cutWord(rest)
-	return traceKind(keyword) != boardpb.TraceKind_TRACE_KIND_UNSPECIFIED || looksLikeKeyword(keyword) && isMarker(next)
+	isTopic := len(next) > 1 && next[0] == '#'
+	return traceKind(keyword) != boardpb.TraceKind_TRACE_KIND_UNSPECIFIED || looksLikeKeyword(keyword) && (isTopic || isNumbered(next))
+}
+
+// isNumbered tells whether a word has the form ^N or >N.
+func isNumbered(word string) bool {
+	if !isMarker(word) || word[0] == '#' {
+		return false
+	}
+	_, isNumber := earlier(word[1:], 0)
+	return isNumber
 }
 
 func isMarker(word string) bool { return word != "" && strings.Contains("#^>", word[:1]) }

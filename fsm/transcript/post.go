@@ -38,7 +38,7 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 
 // post adds a message to a desk (SPEC TR-3).
 func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
-	m := &boardpb.Message{Parent: o.GetParent(), Author: authorOf(x.Command().Actor, o), Content: board.AddressedContent(o), Desk: state.DeskOf(o.Desk),
+	m := &boardpb.Message{Parent: o.GetParent(), Author: authorOf(x.Command().Actor, o), Content: contentOf(x, o), Desk: state.DeskOf(o.Desk),
 		Kind: max(o.Kind, chat), Supervises: leads(x.Command().Actor)}
 	if m.Parent > 0 {
 		parent := x.Message(m.Parent).GetMessage()
@@ -89,6 +89,17 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 		r.Field, r.Got = board.UncountedField(found.ignored), found.flags
 	}
 	return board.Explain(r)
+}
+
+// contentOf puts the recipients before a post's text. A vote counts only at the start of a line, so it gets a line of its own.
+func contentOf(x *state.Txn, o *boardpb.Post) string {
+	content := board.AddressedContent(o)
+	recipients, isOnSameLine := strings.CutSuffix(content, " "+o.Content)
+	firstLine, _, _ := strings.Cut(o.Content, "\n")
+	if isOnSameLine && isMeantAsTrace(firstLine[skipSpace(firstLine):]) && !state.PostsUncountedMarkers(x) {
+		return recipients + "\n" + o.Content
+	}
+	return content
 }
 
 // address notes which item a message comes from, and which items it goes to.
