@@ -308,6 +308,8 @@ var rules = []rule{
 	badFlag(field("generation"), "--gen takes the generation that claim printed; {claims} shows it"),
 	badFlag(both(field("gen"), verb("set", "append")), "leave --gen out; to save this as work on an item that you claimed, add --for-claim ITEM"),
 	{after: "bad_request", when: field("gen"), step: "correct_input", shell: "leave the generation out", tool: "Leave out the generation, and " + again},
+	{after: "bad_request", when: fieldPrefix("uncounted"), step: "correct_input",
+		tool: "Correct or split the message, or put text that is no vote or mention between two lines of ```, and " + again},
 	{after: "bad_encoding", when: verb("set", "append", "post", "complete"), step: "correct_input",
 		shell: "a value is one JSON document; --text stores plain text as a JSON string"},
 	{after: "bad_request bad_encoding namespace_overlap digest_empty", step: "correct_input", tool: "Correct the input, and " + again},

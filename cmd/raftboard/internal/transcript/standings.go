@@ -153,7 +153,8 @@ topic, having been quiet, or having something to answer.
 
 With --since, a host runs a deliberation turn by turn. The outcome is speak, converged, deadlocked,
 exhausted or idle. It converges once one topic is carried and someone posts !commit. In the first
-round, do not show members what the others said. A member with nothing to say posts !defer.`,
+round, do not show members what the others said. A member with nothing to say posts
+!defer #TOPIC.`,
 		Example: `raftboard transcript post "The cache is slow." --as scout
 raftboard transcript bids --since 1 --member scout --member lead`,
 		Args: cobra.NoArgs,

@@ -47,7 +47,8 @@ func (a *app) postMessageCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "post TEXT", Short: "Post a message or a reply",
 		Long: `@NAME notifies that agent. A line that starts with !propose, !support, !object, !refute, !evidence,
 !question, !commit, !defer or !supersede counts towards the standings. In it, #TOPIC names the
-topic, ^N cites message N as grounds, and >N responds to message N.`,
+topic, ^N cites message N as grounds, and >N responds to message N. A mistake in such a line
+refuses the message.`,
 		Example: `raftboard transcript post '!propose #cache add a cache, @lead' --as scout
 raftboard transcript post 'How large?' --to 1 --as lead`,
 		Args: cobra.MaximumNArgs(1),
