@@ -172,6 +172,10 @@ func (l *Line) mendValue(con *cli.Console, refused error) bool {
 	}
 	invalid, prose := userfile.RefusesValue(refused)
 	if prose {
+		if file, isFile := strings.CutPrefix(given, "@"); isFile { // with --text, @FILE would be refused
+			l.args = slices.Delete(l.args, 1, 2)
+			l.add("file", file)
+		}
 		l.add("text")
 		if info, err := os.Stat(given); err == nil && !info.IsDir() {
 			l.note(given + hint.Local.Reword(" is a file, and this stores only its name; --file FILE reads its content, and --attach FILE sends it as a file"))
