@@ -85,7 +85,8 @@ func (a *app) lostFiles(lead string, problems []*wirepb.AttachmentProblem) error
 		return nil
 	}
 	return &exitcode.Error{Status: exitcode.Other, Msg: lead + "the store has no sound copy of " + cli.CountOf(len(lost), "file"),
-		Hint: a.console.Hint("restore a backup that holds the files, copy the store's backup into the store, or attach the same content to a new key; then run {attachments-check --verify}")}
+		Hint: a.console.Hint("restore a backup that holds the files (a scheduled one needs its folder files beside it), " +
+			"copy the store's backup into the store, or attach the same content to a new key; then run {attachments-check --verify}")}
 }
 
 // checkRestored returns the attached files that the store lacks for boards that have just been restored.
