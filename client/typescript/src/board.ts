@@ -218,16 +218,9 @@ export class Board {
   }
 
   /**
-   * Replaces a value by `change(value)`, and keeps its files. The callers of one process take turns on a key.
-   * It retries three conflicts with other writers, and reports and throws the fourth.
+   * Replaces a value by `change(value)`, and keeps its files. A missing key is refused, unless `default` gives its first value.
+   * The callers of one process take turns on a key. It retries three conflicts with other writers, and reports and throws the fourth.
    */
-  mutate<T>(
-    key: string,
-    change: (value: T) => T | Promise<T>,
-    options: MutateOptions<T> & { default: T },
-  ): Promise<api.Written & { value: T }>;
-  /** Without `default`, `change` gets undefined for a missing key. */
-  mutate<T>(key: string, change: Change<T>, options?: MutateOptions<T>): Promise<api.Written & { value: T }>;
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions<T> = {}): Promise<api.Written & { value: T }> {
     if (typeof change !== "function") throw new TypeError("call mutate(key, (old) => next, { default: first })");
     refuseUnknownOptions("mutate", options);

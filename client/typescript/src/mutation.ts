@@ -1,44 +1,25 @@
 // Runs the function that mutate was given, and refuses a result that is most likely an accident, because it would replace good data.
-import { failure, hasCode } from "./errors.js";
+import { failure } from "./errors.js";
 import { isObject } from "./getters.js";
-import { withHint } from "./hints.js";
-import { encode } from "./json.js";
 
-export type Change<T> = (value: T | undefined) => T | Promise<T>;
+export type Change<T> = (value: T) => T | Promise<T>;
 
 /** Returns what `change` makes of the key's value. `old` is undefined if the key does not exist, and the call has no default. */
 export async function applyChange<T>(key: string, change: Change<T>, old: T | undefined): Promise<T> {
-  if (old === undefined) return createValue(key, change);
+  if (old === undefined) {
+    const hint = `check the key, or give a first value, as in \`await board.mutate("${key}", (n) => n + 1, { default: 0 })\``;
+    throw failure("not_found", `${key} does not exist, so nothing was written`, hint, { key });
+  }
   const before = isObject(old) ? new Before(old) : undefined;
-  const value = defined(key, await change(old));
+  const value = await change(old);
+  if (value === undefined) {
+    const hint = "return the new value, as in (old) => ({ ...old, done: true })";
+    throw failure("bad_encoding", `the function for ${key} returned undefined`, hint);
+  }
   if (!before?.isReplacedByAccident(value, change.length > 0)) return value;
   const message = `nothing was written, because the function for ${key} returned a part of the value, or what an assignment or a method gave`;
   const whole = "return the whole value, as in (list) => { list.push(item); return list; }";
   throw failure("bad_encoding", message, `${whole}; to replace it by something else, write () => value, or use set with ifVersion`);
-}
-
-function defined<T>(key: string, value: T): T {
-  if (value !== undefined) return value;
-  const hint = "return the new value, as in (old) => ({ ...old, done: true })";
-  throw failure("bad_encoding", `the function for ${key} returned undefined`, hint);
-}
-
-/** A function that does not expect undefined throws a TypeError, or returns NaN or a text with the word "undefined" in it. */
-async function createValue<T>(key: string, change: Change<T>): Promise<T> {
-  const missing = `${key} does not exist yet, so your function got undefined`;
-  const fix = `give a first value, as in \`await board.mutate("${key}", (n) => n + 1, { default: 0 })\``;
-  let value: T;
-  let text: string;
-  try {
-    value = defined(key, await change(undefined));
-    text = encode(value);
-  } catch (error) {
-    if (error instanceof TypeError) throw new TypeError(`${error.message} (${missing}: ${fix})`, { cause: error });
-    throw hasCode(error, "bad_encoding") && error.details.message.endsWith("is NaN") ? withHint(error, `${missing}: ${fix}`) : error;
-  }
-  const hasUsedUndefined = change.length > 0 && text.includes("undefined");
-  if (hasUsedUndefined) throw failure("not_found", `nothing was written, because ${missing}`, fix, { key });
-  return value;
 }
 
 /** An object or an array, and what it held before a function could change it in place. */

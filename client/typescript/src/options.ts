@@ -71,7 +71,7 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
     "keys do not expire, so store the time in the value, and compare it when you read",
   ],
   [/^set$/, ["nx"], "leave it out, because set only creates a key unless you give ifVersion"],
-  [/^set$/, ["overwrite", "force", "upsert"], "write `await board.mutate(key, () => value)`"],
+  [/^set$/, ["overwrite", "force", "upsert"], "write `await board.mutate(key, () => value, { default: null })`"],
   [
     /post/,
     ["attempts", "maxattempts", "retries", "backoff"],

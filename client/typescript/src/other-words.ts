@@ -21,11 +21,11 @@ const items = (queue: string) => (queue.includes("*") ? queue : `${queue}/*`);
 const ADVICE: Record<string, Advice> = {
   "incr incrby incrBy increment": count("+"),
   "decr decrby decrBy decrement": count("-"),
-  "put upsert getset": (key) => write(`await board.mutate("${key}", () => value)`),
-  "update hset hSet": (key) => write(`await board.mutate("${key}", (old) => ({ ...old, ...changes }))`),
+  "put upsert getset": (key) => write(`await board.mutate("${key}", () => value, { default: null })`),
+  "update hset hSet": (key) => write(`await board.mutate("${key}", (old) => ({ ...old, ...changes }), { default: {} })`),
   "setnx setNX create": (key) => write(`await board.set("${key}", value)`),
   "setex setEx expire ttl": (key) =>
-    lacks("keys do not expire", `await board.mutate("${key}", () => ({ value, expires: Date.now() + 60_000 }))`),
+    lacks("keys do not expire", `await board.mutate("${key}", () => ({ value, expires: Date.now() + 60_000 }), { default: null })`),
   "read hget hGet hgetall hGetAll": (key) => write(`(await board.get("${key}"))?.value`),
   "exists has": (key) => write(`(await board.get("${key}")) !== undefined`),
   "del unlink remove": (key) =>

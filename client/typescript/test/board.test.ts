@@ -75,18 +75,18 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     const { board } = await freshBoard(node);
     let runs = 0;
     await assert.rejects(
-      board.mutate("draft", () => board.set("draft", ++runs, { ifVersion: runs - 1 })),
+      board.mutate<unknown>("draft", () => board.set("draft", ++runs, { ifVersion: runs - 1 }), { default: {} }),
       { code: "conflict" },
     );
     assert.equal(runs, 4);
     await board.request("DELETE", "keys/draft", { query: { if_version: 4 } });
-    const { version } = await board.mutate("draft", (old) => old ?? "new");
+    const { version } = await board.mutate("draft", (same) => same, { default: "new" });
     const { attachment } = await board.request("POST", "uploads", { query: { name: "a" }, body: Buffer.from("x") });
     await board.request("PUT", "keys/draft", {
       query: { envelope: true, if_version: version },
       body: { value: 1, attachments: [attachment] },
     });
-    await board.mutate<number>("draft", (old = 0) => old + 1);
+    await board.mutate<number>("draft", (old) => old + 1);
     const entry = await board.get("draft");
     assert.deepEqual([entry?.value, entry?.attachments?.length], [2, 1]);
   });

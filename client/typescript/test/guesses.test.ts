@@ -45,6 +45,7 @@ const PASTED: [line: string, proof: string][] = [
   ['await board.post("claims/a", 1); await board.post("claims/a", 2)', '(await board.keys("claims/*")).length === 2'],
   ['await board.set("draft", value)', '(await board.get("draft")).value === value'],
   ['await board.put("draft", value)', '(await board.get("draft")).value === value'],
+  ['await board.put("cache/new", value)', '(await board.get("cache/new")).value === value'],
   ['await board.set("facts/a", value)', '(await board.get("facts/a")).value === value'],
   ['await board.delete("draft")', '!(await board.get("draft"))'],
   ['await board.del("cache:a")', '!(await board.get("cache/a"))'],

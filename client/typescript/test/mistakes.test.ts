@@ -106,7 +106,7 @@ describe("a first program", { concurrency: true }, () => {
     const { board, command } = await freshBoard(node, "flat/*:mode=shared");
     const calls = {
       "status:mode=shared": () => board.set("status", 1),
-      "counter:mode=shared": () => board.mutate("counter", () => 1),
+      "counter:mode=shared": () => board.mutate("counter", () => 1, { default: 0 }),
       "flat/*/**:mode=shared": () => board.get("flat/a/b"),
       "diary/**:mode=append": () => board.append("diary/a", 1),
       "jobs/**:mode=leased": () => board.post("jobs/a", 1),

@@ -7,7 +7,7 @@ import { freeAddress, freshBoard, raftboard, resultsOf, startNode, startProgram,
 
 const node = await startNode();
 const quickly = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
-const increment = (old = 0) => old + 1;
+const increment = (old: number) => old + 1;
 const never = () => new Promise<never>(() => {});
 const block = (ms: number) => `Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${ms})`;
 const postItems = (board: Board, length: number) =>
@@ -72,7 +72,7 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
     const began = performance.now();
     const job = async () => {
       const own = await connect(options);
-      for (let i = 0; i < 125; i++) await own.mutate("draft", increment);
+      for (let i = 0; i < 125; i++) await own.mutate("draft", increment, { default: 0 });
     };
     const { failed } = await board.work("claims/*", job, { ...quickly, concurrency: 8 });
     assert.deepEqual([failed, (await board.get("draft"))?.value], [0, 1000]);
@@ -83,7 +83,7 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
     const { board, env } = await freshBoard(node);
     const code = `console.log("ready");
       await once(process.stdin.resume(), "end");
-      const call = () => board.mutate("draft", (old = 0) => old + 1).then(() => "ok", String);
+      const call = () => board.mutate("draft", (old) => old + 1, { default: 0 }).then(() => "ok", String);
       console.log(JSON.stringify(await Promise.all(Array.from({ length: 250 }, call))));`;
     const programs = Array.from({ length: 4 }, () => startProgram(t, { ...env, RAFTBOARD_TIMEOUT: "60s" }, code));
     for (const { said } of programs) await said();
@@ -98,10 +98,10 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
   test("a mutate that hangs delays the others but makes none fail, and one that waits can be aborted", async () => {
     const { board } = await freshBoard(node);
     const stop = new AbortController();
-    void board.mutate("draft", never);
+    void board.mutate<number>("draft", never, { default: 0 });
     const aborted = board.mutate("draft", increment, { signal: stop.signal });
     const patient = Array.from({ length: 24 }, async () => {
-      for (let i = 0; i < 5; i++) await board.mutate("draft", increment);
+      for (let i = 0; i < 5; i++) await board.mutate("draft", increment, { default: 0 });
     });
     stop.abort();
     await assert.rejects(aborted, { name: "AbortError" });
@@ -111,6 +111,7 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
 
   test("a nested mutate does not wait behind its caller", async () => {
     const { board } = await freshBoard(node);
+    await board.set("draft", 0);
     const order: string[] = [];
     const outer = board.mutate("draft", () => board.mutate("draft", () => order.push("nested")));
     const next = board.mutate("draft", () => order.push("next"));

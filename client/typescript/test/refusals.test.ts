@@ -59,13 +59,13 @@ describe("mutate", { concurrency: 4, timeout: 120_000 }, () => {
     });
   }
 
-  test("refuses a function that does not expect a missing key", async () => {
+  test("refuses a missing key, unless it has a default", async () => {
     const { board } = await freshBoard(node);
-    for (const change of [(text: string) => `${text}!`, (text: string) => ({ log: [`${text}!`] }), (n: number) => n + 1]) {
-      await assert.rejects(board.mutate("draft", change as never), /does not exist yet.*default/);
+    for (const change of [(o: object) => ({ ...o, a: 1 }), (n?: number) => (n ?? 0) + 1, (text: string) => `${text}!`, () => 7]) {
+      await assert.rejects(board.mutate("draft", change as never), { code: "not_found", message: /does not exist.*default/s });
     }
     assert.equal(await board.get("draft"), undefined);
-    assert.equal((await board.mutate<number>("draft", (n) => (n ?? 0) + 1)).value, 1);
+    assert.equal((await board.mutate<number | null>("draft", (n) => (n ?? 0) + 1, { default: null })).value, 1);
   });
 });
 
