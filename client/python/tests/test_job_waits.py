@@ -483,6 +483,8 @@ def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):
     ask()
     with pytest.raises(raftboard.Error, match="has changed"):
         connect(name="ann").answer(seen, True)
+    with pytest.raises(raftboard.Error, match=r"is now claims/q@\d+ .*board\.answer\('claims/q@VERSION', value\)"):
+        connect(name="ann").answer("claims/q", True)
 
 
 def test_the_order_of_members_and_lists_makes_no_other_child(board):

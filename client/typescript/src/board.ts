@@ -8,7 +8,7 @@ import { saveFiles } from "./files.js";
 import { refuseLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { checkHidden } from "./hidden-files.js";
-import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
+import { rethrowWithMethod, rethrowWithOptions, rethrowWithVersion, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
 import { asChildIfAsking, childMembers, inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
@@ -428,7 +428,8 @@ export class Board {
     refuseUnknownOptions("answer", options);
     encode(value); // The body would leave out an undefined value.
     refuseLostGetters(key, value);
-    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } });
+    const answering = this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } });
+    const { message } = await answering.catch(rethrowWithVersion);
     if (message) this.#session.warn(message);
   }
 

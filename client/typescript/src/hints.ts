@@ -18,6 +18,13 @@ export function mayBeFromOlderNode(error: unknown): error is RaftboardError {
   return ["path", "method"].includes(error.details.field) || (error.details.message ?? "").endsWith('" is unknown');
 }
 
+/** Throws the error of `answer` again. If the key needs its version, the hint names this package's calls. */
+export function rethrowWithVersion(error: unknown): never {
+  if (!hasCode(error, "wrong_state") || error.details.field !== "bare_key") throw error;
+  const { key } = error.details;
+  throw withHint(error, `read it with board.get("${key}"); then answer that version: board.answer("${key}@VERSION", value)`);
+}
+
 /** Throws the error of `set` or `post` again, with a hint that names their options. */
 export function rethrowWithOptions(error: unknown): never {
   if (!(error instanceof RaftboardError)) throw error;

@@ -279,6 +279,16 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual(await fresh.board.result(PARENT), { "claims/returned": false });
   });
 
+  test("needs the version in an answer once the question has changed", async () => {
+    const { board, options } = await freshBoard(node);
+    const ann = await connect({ ...options, name: "ann" });
+    await board.post("claims/pay", "Pay 10?", { assignee: "ann" });
+    await board.request("POST", "items/edit", { body: { key: "claims/pay", value: "Pay 99999?" } });
+    await assert.rejects(ann.answer("claims/pay", true), /is now claims\/pay@2.*board\.answer\("claims\/pay@VERSION", value\)/s);
+    await ann.answer("claims/pay@2", false);
+    assert.equal(await board.result("claims/pay"), false);
+  });
+
   test("lets a job stop reading answers at the first no", async () => {
     const { board, options } = await freshBoard(node);
     const ann = await connect({ ...options, name: "ann" });

@@ -29,6 +29,8 @@ def python_hint(problem: Object, request: Request) -> str:
         return f"{key} takes {calls}; board.prompt() lists the other keys"
     if code == "no_lease" and route == "keys" and "your_lease" not in problem:
         return f"add an item with board.post, or pass lease=lease.handle inside `with board.claim({key!r}) as lease:`"
+    if (code, field) == ("wrong_state", "bare_key"):
+        return f"read it with board.get({key!r}); then answer that version: board.answer({key + '@VERSION'!r}, value)"
     return str(problem.get("hint", ""))
 
 
