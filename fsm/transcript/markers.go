@@ -119,7 +119,9 @@ func (m *markers) checkPunctuation(line string) {
 	for word, rest := cutWord(rest); word != ""; word, rest = cutWord(rest) {
 		inRun = inRun && isMarker(word)
 		bare := strings.TrimRight(strings.TrimLeft(word, "(["), ")],.;:!?")
-		if bare != word && isNumbered(bare) && (inRun || bare[0] == '^') {
+		isHiddenNumber := bare != word && isNumbered(bare)
+		wouldCount := inRun || strings.HasPrefix(bare, "^")
+		if isHiddenNumber && wouldCount {
 			m.inVotes = withWord(m.inVotes, word[:min(len(word), maxIgnoredBytes)])
 		}
 	}
@@ -131,7 +133,9 @@ func isMeantAsTrace(line string) bool {
 	keyword, rest := cutWord(line)
 	next, _ := cutWord(rest)
 	isTopic := len(next) > 1 && next[0] == '#'
-	return traceKind(keyword) != boardpb.TraceKind_TRACE_KIND_UNSPECIFIED || looksLikeKeyword(keyword) && (isTopic || isNumbered(next))
+	isKeyword := traceKind(keyword) != boardpb.TraceKind_TRACE_KIND_UNSPECIFIED
+	isMistypedKeyword := looksLikeKeyword(keyword) && (isTopic || isNumbered(next))
+	return isKeyword || isMistypedKeyword
 }
 
 // isNumbered tells whether a word has the form ^N or >N.
