@@ -24,6 +24,12 @@ func cmdWorkbook(ts *testscript.TestScript, _ bool, args []string) {
 				ts.Check(errors.Join(book.SetCellStr(name, at, cell), book.SetCellHyperLink(name, at, "https://example.org/", "External")))
 			case "hidden":
 				ts.Check(errors.Join(book.SetCellStr(name, at, cell), book.SetRowVisible(name, i+1, false)))
+			case "formula":
+				ts.Check(book.SetCellFormula(name, at, "1+1"))
+			case "raised":
+				ts.Check(book.SetCellRichText(name, at, []excelize.RichTextRun{{Text: "10"}, {Text: "2", Font: &excelize.Font{VertAlign: "superscript"}}}))
+			case "salary": // in a hidden column beside the cell
+				ts.Check(errors.Join(book.SetCellStr(name, at, "ann"), book.SetCellStr(name, "B1", cell), book.SetCellInt(name, fmt.Sprint("B", i+1), 90), book.SetColVisible(name, "B", false)))
 			default:
 				ts.Check(book.SetCellStr(name, at, cell))
 			}

@@ -2,6 +2,7 @@ package backlogfile
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -42,54 +43,207 @@ func withLink(book *excelize.File) error {
 func withHiddenColumn(book *excelize.File) error { return book.SetColVisible(sheet, "B", false) }
 func withHiddenRow(book *excelize.File) error    { return book.SetRowVisible(sheet, 2, false) }
 
-func TestACellThatDiffersFromWhatItsAuthorSawKeepsItsValueAndGetsANote(t *testing.T) {
-	format := func(code string) sheetEdit { return styled(excelize.Style{CustomNumFmt: &code}) }
-	rich := func(f excelize.Font) sheetEdit {
-		return func(book *excelize.File) error {
-			return book.SetCellRichText(sheet, "B2", []excelize.RichTextRun{{Text: "10"}, {Text: "2", Font: &f}})
+func edits(first, second sheetEdit) sheetEdit {
+	return func(book *excelize.File) error { return errors.Join(first(book), second(book)) }
+}
+
+func withCell(at string, value any) sheetEdit {
+	return func(book *excelize.File) error { return book.SetCellValue(sheet, at, value) }
+}
+
+func withFormula(at string) sheetEdit {
+	return func(book *excelize.File) error { return book.SetCellFormula(sheet, at, "1+1") }
+}
+
+func withFormat(code string) sheetEdit { return styled(excelize.Style{CustomNumFmt: &code}) }
+
+// withRuns writes 10, and then a 2 in the font.
+func withRuns(at string, font excelize.Font) sheetEdit {
+	return func(book *excelize.File) error {
+		return book.SetCellRichText(sheet, at, []excelize.RichTextRun{{Text: "10"}, {Text: "2", Font: &font}})
+	}
+}
+
+func withHiddenSheet(book *excelize.File) error {
+	_, err := book.NewSheet("Secret")
+	return errors.Join(err, book.SetSheetCol("Secret", "A1", &[]any{"x", "secret"}), book.SetSheetVisible("Secret", false))
+}
+
+func emptied(book *excelize.File) error {
+	return errors.Join(book.RemoveCol(sheet, "B"), book.RemoveCol(sheet, "A"))
+}
+
+func withTitle(book *excelize.File) error { return book.InsertRows(sheet, 1, 2) }
+
+func TestADoubtfulCellIsRefusedUntilTheFlagInItsMessageSettlesIt(t *testing.T) {
+	up, down, out := excelize.Font{VertAlign: "superscript"}, excelize.Font{VertAlign: "subscript"}, excelize.Font{Strike: true}
+	row := func(cells string) string { return headerX + "<row>" + cells + "</row>" }
+	const zero = `<c><f>B2*2</f><v>0</v></c>`
+	flag := regexp.MustCompile(`--as-stored (\w+)`)
+	for _, c := range []struct{ text, refusal, stored string }{
+		{edited(t, "t", withHiddenColumn), "line 1: cell B1 is in a hidden column", "t"},
+		{edited(t, "t", func(book *excelize.File) error { return book.SetColWidth(sheet, "B", "B", 0) }), "line 1: cell B1 is in a hidden column", "t"},
+		{edited(t, "t", withHiddenRow), "line 2: cell A2 is in a row that is hidden", "t"},
+		{edited(t, "t", withFormat(";;;")), "line 2: cell B2 has a number format that hides", "t"},
+		{edited(t, nil, withFormula("B2")), "line 2: cell B2 has a formula that was never computed", ""},
+		{edited(t, "t", withFormula("A9")), "line 9: cell A9 has a formula that was never computed", "t"},
+		{workbook(t, "", row(`<c><f>1</f><v/></c><c><v>1</v></c>`)), "line 2: cell A2 has a formula that was never computed", ""},
+		{workbook(t, `/><calcPr fullCalcOnLoad="1"`, row(zero)), "line 2: cell A2 has a formula whose result", "0"},
+		{workbook(t, `/><calcPr calcCompleted="0"`, row(zero)), "line 2: cell A2 has a formula whose result", "0"},
+		{workbook(t, "", row(zero)+`</sheetData><sheetCalcPr fullCalcOnLoad="1"/><sheetData>`), "line 2: cell A2 has a formula whose result", "0"},
+		{edited(t, "", withRuns("B2", up)), "line 2: cell B2 has raised or lowered text", "102"},
+		{edited(t, "", withRuns("B2", down)), "line 2: cell B2 has raised or lowered text", "102"},
+		{edited(t, "t", withRuns("C1", up)), "line 1: cell C1 has raised or lowered text", "t"},
+		{edited(t, 2, styled(excelize.Style{Font: &up})), "line 2: cell B2 has raised or lowered text", "2"},
+		{workbook(t, "", row(`<c t="inlineStr"><is><r><t>m</t></r><r><rPr><vertAlign val="superscript"/></rPr><t>2</t></r></is></c>`)), "line 2: cell A2 has raised", "m2"},
+		{edited(t, "", withRuns("B2", out)), "line 2: cell B2 has text that is struck", "102"},
+		{edited(t, "t", styled(excelize.Style{Font: &out})), "line 2: cell B2 has text that is struck", "t"},
+		{workbook(t, "", row(`<c t="str"><f>A1</f><v>a_x000D_</v></c>`)), "line 2: cell A2 has a character", "a_x000D_"},
+		{workbook(t, "", row(`<c t="inlineStr"><is><t>a_xD83D__xDE00_</t></is></c>`)), "line 2: cell A2 has a character", "a"},
+		{workbook(t, "", row(`<c><f>HYPERLINK(B1,2)</f><v>2</v></c>`)), "line 2: cell A2 has a HYPERLINK formula", "2"},
+		{workbook(t, "", row(`<c><f t="shared" ref="A2:A3">HYPERLINK("#A1",2)</f><v>2</v></c>`)), "line 2: cell A2 has a HYPERLINK formula", "2"},
+		{edited(t, "t", merged("B2", "B3")), "line 3: cell B3 is merged with another", "t"},
+		{edited(t, "t", merged("B1", "C1")), "line 1: cell B1 of the header is merged", "t"},
+	} {
+		e := example{text: c.text, key: "c/{@row}", opts: Options{Links: true, DoneIf: []Condition{doneIf(t, "x=never")}}}
+		_, err := e.read(t)
+		fault, is := errors.AsType[*Error](err)
+		if !is || !strings.HasPrefix(fault.Error(), c.refusal) {
+			t.Errorf("got %v, want %s", err, c.refusal)
+			continue
+		}
+		if err := e.opts.AsStored.Set(flag.FindStringSubmatch(fault.Hint)[1]); err != nil {
+			t.Fatal(err)
+		}
+		if got := summary(e.read(t)); !strings.Contains(got, `"x":"`+c.stored+`"`) {
+			t.Errorf("%s: as stored it is %s", c.refusal, got)
 		}
 	}
-	const asStored = "cells are posted as stored"
-	for i, c := range []struct {
-		x           any
-		edit        sheetEdit
-		value, note string
+}
+
+func doneIf(t *testing.T, text string) Condition {
+	t.Helper()
+	c, err := ParseCondition(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestADoubtfulCellCountsOnlyIfItHasAPartInTheItems(t *testing.T) {
+	up, out := excelize.Font{VertAlign: "superscript"}, excelize.Font{Strike: true}
+	done, skip := Options{DoneIf: []Condition{doneIf(t, "id=a")}}, Options{SkipHidden: true}
+	const onlyB, uncomputed = `3 {"id":"b","x":""}`, "has a formula that was never computed"
+	for name, c := range map[string]struct {
+		edit sheetEdit
+		opts Options
+		want string
 	}{
-		{"t", merged("B2", "B3"), "t", "only the first cell of a merged range has the range's value (1, the first in cell B3)"},
-		{"t", merged("B1", "C1"), "t", "a merged header"},
-		{"t", withLink, "t", "hyperlinks give only their text (1, the first in cell B2)"},
-		{"https://example.com/7", withLink, "https://example.com/7", ""},
-		{"t", withHiddenColumn, "t", "the cells of hidden columns are posted too (1, the first in cell B2)"},
-		{"t", withHiddenRow, "t", "rows that are hidden or filtered out become items too (1, the first in line 2)"},
-		{"t", styled(excelize.Style{Font: &excelize.Font{Strike: true}}), "t", "text that is struck through is posted like any other (1, the first in cell B2)"},
-		{"", rich(excelize.Font{Strike: true}), "102", "text that is struck"},
-		{"", rich(excelize.Font{VertAlign: "superscript"}), "102", "superscripts"},
-		{"", rich(excelize.Font{Bold: true}), "102", ""},
-		{0.25, styled(excelize.Style{NumFmt: 9}), "0.25", asStored},
-		{1.005, styled(excelize.Style{NumFmt: 2}), "1.005", asStored},
-		{1234.5, styled(excelize.Style{NumFmt: 4}), "1234.5", ""},
-		{7, format(`"TASK-"000`), "7", asStored},
-		{7000, format(`0,`), "7000", asStored},
-		{"t", format(`;;;`), "t", asStored},
-		{"t", format(`0%`), "t", ""},
-		{45323, format(`d-mmm`), "2024-02-01", "dates and times"},
-		{45323, format(`dd.mm.yyyy;@`), "2024-02-01", ""},
-		{1.5, format(`h:mm`), "1900-01-01 12:00:00", "dates and times"},
-		{"t", func(book *excelize.File) error {
-			return book.AddComment(sheet, excelize.Comment{Cell: "B2", Text: "no"})
-		}, "t", "comments are not posted (1, the first in cell B2)"},
-		{"t", func(book *excelize.File) error {
-			return book.AddShape(sheet, &excelize.Shape{Cell: "B2", Type: "rect"})
-		}, "t", "pictures"},
-		{"t", func(book *excelize.File) error {
-			id, err := book.NewConditionalStyle(&excelize.Style{Font: &excelize.Font{Strike: true}})
-			return errors.Join(err, book.SetConditionalFormat(sheet, "B2:B3", []excelize.ConditionalFormatOptions{{Type: "formula", Criteria: "TRUE", Format: &id}}))
-		}, "t", "conditional formats"},
+		"a title":                     {edits(withTitle, edits(withRuns("A1", up), merged("A1", "B1"))), Options{}, `4 {"id":"a"`},
+		"an empty hidden column":      {func(book *excelize.File) error { return book.SetColVisible(sheet, "C:Z", false) }, Options{}, onlyB},
+		"a skipped row":               {edits(withHiddenRow, withFormula("B2")), skip, onlyB},
+		"a skipped column":            {edits(withHiddenColumn, withFormula("B2")), skip, `3 {"id":"b"}`},
+		"a skipped column of a flag":  {edits(withHiddenColumn, withFormula("B2")), Options{SkipHidden: true, PriorityFrom: "x"}, uncomputed},
+		"a row that is done":          {edits(withHiddenRow, withRuns("B2", out)), done, onlyB},
+		"a row that may be done":      {withFormula("B2"), done, uncomputed},
+		"a row below one that's done": {withRuns("B3", out), done, "cell B3 has text that is struck"},
+		"a key":                       {edits(withCell("B4", "t"), withFormula("A4")), Options{}, "cell A4 " + uncomputed},
+		"what may be the header":      {edits(withTitle, withFormula("A1")), Options{}, "cell A1 " + uncomputed},
+		"above the named header":      {edits(withTitle, withFormula("A1")), Options{HeaderLine: 3}, `4 {"id":"a"`},
+		"nothing but a formula":       {edits(emptied, withFormula("A1")), Options{}, "cell A1 " + uncomputed},
+		"another kind as stored":      {edits(withHiddenRow, withRuns("B2", up)), Options{AsStored: hiddenRow}, "cell B2 has raised"},
 	} {
-		got := summary(example{text: edited(t, c.x, c.edit)}.read(t))
-		notes, same := strings.CutPrefix(got, `2 {"id":"a","x":"`+c.value+`"} | 3 {"id":"b","x":""}`)
-		if !same || strings.Count(notes, " | ") != min(1, len(c.note)) || !strings.Contains(notes, c.note) {
+		if got := summary(example{text: edited(t, nil, c.edit), opts: c.opts}.read(t)); !strings.Contains(got, c.want) {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+func TestOtherCellsGiveTheirStoredValueWithoutANote(t *testing.T) {
+	for i, c := range []struct {
+		x     any
+		edit  sheetEdit
+		value string
+	}{
+		{"t", withLink, "t"},
+		{"t", withHiddenSheet, "t"},
+		{"", withRuns("B2", excelize.Font{Bold: true}), "102"},
+		{0.25, styled(excelize.Style{NumFmt: 9}), "0.25"},
+		{1.005, styled(excelize.Style{NumFmt: 2}), "1.005"},
+		{7, withFormat(`"TASK-"000`), "7"},
+		{7000, withFormat(`0,`), "7000"},
+		{45323, withFormat(`d-mmm`), "2024-02-01"},
+		{45323, withFormat(`dd.mm.yyyy;@`), "2024-02-01"},
+		{1.5, withFormat(`h:mm`), "1900-01-01 12:00:00"},
+	} {
+		if got := summary(example{text: edited(t, c.x, c.edit)}.read(t)); got != `2 {"id":"a","x":"`+c.value+`"} | 3 {"id":"b","x":""}` {
 			t.Errorf("case %d: %s", i, got)
+		}
+	}
+}
+
+func TestCellsOfAWorkbookKeepTheirDigitsAndDatesAreISO(t *testing.T) {
+	for xml, want := range map[string]string{
+		`<c><f>TODAY()</f><v>2</v></c>`:            `"2"}`,
+		`<c><f>HYPERLINK(B1,2)</f><v>2</v></c>`:    `"2"}`,
+		`<c><f>HYPERLINK("#A1",2)</f><v>2</v></c>`: `"2"}`,
+		`<c><v>0.30000000000000004</v></c>`:        `"0.30000000000000004"}`,
+		`<c><v>7</v></c>`:                          `"7"}`,
+		`<c><v>1.1000000000000001</v></c>`:         `"1.1"}`,
+		`<c><v>1E-7</v></c>`:                       `"0.0000001"}`,
+		`<c><v>123456789012345</v></c>`:            `"123456789012345"}`,
+		`<c><v>12345678901234567891</v></c>`:       `"12345678901234567891"}`,
+		`<c><v>1.2345678901234599E+19</v></c>`:     `"12345678901234600000"}`,
+		`<c s="4"><v>1234.567</v></c>`:             `"1234.567"}`,
+		`<c s="3"><v>7</v></c>`:                    `"00007"}`,
+		`<c s="3"><v>7.5</v></c>`:                  `"7.5"}`,
+		`<c s="1" t="s"><v>1</v></c>`:              `"1.10"}`,
+		`<c s="3" t="s"><v>1</v></c>`:              `"1.10"}`,
+		`<c t="b"><v>1</v></c>`:                    `"TRUE"}`,
+		`<c t="e"><v>#N/A</v></c>`:                 `"#N/A"}`,
+		`<c><f>1+1</f><v>2</v></c>`:                `"2"}`,
+		`<c s="1"><v>45323</v></c>`:                `"2024-02-01"}`,
+		`<c s="1"><v>45323.5</v></c>`:              `"2024-02-01 12:00:00"}`,
+		`<c s="1"><v>1</v></c>`:                    `"1900-01-01"}`,
+		`<c s="2"><v>45323</v></c>`:                `"2024-02-01 00:00:00"}`,
+		`<c s="2"><v>45323.354166666664</v></c>`:   `"2024-02-01 08:30:00"}`,
+		`<c s="5"><v>0</v></c>`:                    `"00:00:00"}`,
+		`<c s="6"><v>1.5</v></c>`:                  `"36:00:00"}`,
+		`<c s="1" t="d"><v>2024-02-01</v></c>`:     `"2024-02-01"}`,
+	} {
+		got := summary(Read(strings.NewReader(workbook(t, "", headerX+"<row>"+xml+"</row>")), Options{Key: template(t, "c/{x:hash}")}))
+		if got != `2 {"x":`+want {
+			t.Errorf("%s: got %s, want %s", xml, got, want)
+		}
+	}
+}
+
+func TestAWorkbookGivesTheRowsOfOneSheetOrNamesTheCause(t *testing.T) {
+	one := headerX + `<row><c s="1"><v>1</v></c></row>`
+	whole := workbook(t, "", one)
+	for _, e := range []example{
+		{text: workbook(t, `date1904="1"`, "", one), want: `2 {"x":"1904-01-02"}`},
+		{text: workbook(t, "", one, one), want: `the workbook has data in several sheets: "S1, S2"`},
+		{text: workbook(t, "", headerX, one), opts: Options{Sheet: "s2"}, want: `2 {"x":"1900-01-01"}`},
+		{text: workbook(t, "", `<row><c><v>1</v></c></row>`, one), want: `the workbook has data in several sheets`},
+		{text: whole, opts: Options{Sheet: "S3"}, want: `there is no sheet "S3"; the sheets are "S1"`},
+		{text: workbook(t, "", `<row r="1"><c><v>2024</v></c></row><row r="3"><c t="s"><v>0</v></c><c><v>9</v></c></row>`+
+			`<row r="4"><c><v>1</v></c></row><row r="7" hidden="1"><c><v>2</v></c><c r="C7"><v>3</v></c></row>`),
+			opts: Options{AsStored: hiddenRow}, want: `4 {"x":"1","9":""} | 7 {"x":"2","9":"","column_3":"3"}`},
+		{text: workbook(t, "", one+"<row><c></row>"+one), want: "the workbook is cut off or damaged"},
+		{text: workbook(t, "", headerX+`<row><c t="s"><v>3</v></c></row>`), want: "the workbook is cut off or damaged: a cell in row 2 refers to a text"},
+		{text: workbook(t, "", headerX+`<row><c r="A2"><v>1</v></c><c r="A2"><v>2</v></c></row>`), want: "the workbook is cut off or damaged: a cell in row 2 is stored out of order"},
+		{text: workbook(t, "", headerX+`<row r="3"/><row r="2"/>`), want: "the workbook is cut off or damaged: row 2 is stored out of order"},
+		{text: workbook(t, "", headerX+`<row><c s="x"><v>1</v></c></row>`), want: "the workbook is cut off or damaged"},
+		{text: edited(t, "t", withHiddenSheet), opts: Options{Sheet: "Secret"}, want: `2 {"x":"secret"}`},
+		{text: edited(t, "t", edits(withHiddenSheet, withCell("B3", "u"))), want: `2 {"id":"a","x":"t"} | 3 {"id":"b","x":"u"}`},
+		{text: edited(t, "t", edits(withHiddenSheet, emptied)), want: `no visible sheet has data; hidden are "Secret"`},
+		{text: whole[:len(whole)-30], want: "the workbook is cut off or damaged"},
+		{opts: Options{Name: "a.xlsx"}, want: "the workbook is cut off or damaged"},
+	} {
+		e.key = "c/{x}"
+		if got := summary(e.read(t)); !strings.HasPrefix(got, e.want) {
+			t.Errorf("got %s\nwant %s", got, e.want)
 		}
 	}
 }
@@ -103,24 +257,24 @@ func TestMergesSteerEveryRowAndOnlyFlagsChangeValues(t *testing.T) {
 		opts Options
 		want string
 	}{
-		{"p1", down, Options{PriorityFrom: "x"}, a + " p1" + b + " p1 | a merged"},
-		{"p1", down, Options{AssigneeFrom: "x"}, a + " for p1" + b + " for p1 | a merged"},
-		{"c/z", down, Options{NeedsFrom: []string{"x"}}, b + " [c/z] | a merged"},
-		{"c/z", down, Options{AfterFrom: []string{"x"}}, b + " after [c/z] | a merged"},
-		{"p1", merged("A3", "B3"), Options{PriorityFrom: "x"}, b + " | only the first cell"},
-		{"", merged("B1", "B2"), Options{PriorityFrom: "x"}, `"x":""}` + b + " | a merged header"},
+		{"p1", down, Options{PriorityFrom: "x"}, a + " p1" + b + " p1$"},
+		{"p1", down, Options{AssigneeFrom: "x"}, a + " for p1" + b + " for p1$"},
+		{"c/z", down, Options{NeedsFrom: []string{"x"}}, b + " [c/z]$"},
+		{"c/z", down, Options{AfterFrom: []string{"x"}}, b + " after [c/z]$"},
+		{"p1", merged("A3", "B3"), Options{PriorityFrom: "x"}, b + "$"},
+		{"", merged("B1", "B2"), Options{PriorityFrom: "x"}, `"x":""}` + b + "$"},
 		{"p1", down, Options{FillMerged: true}, a + ` | 3 c/2 {"id":"b","x":"p1"}$`},
 		{"p1", withLink, Options{Links: true}, `"x":"p1","x_link":"https://example.com/7"}` + b + "$"},
-		{"p1", withHiddenColumn, Options{SkipHidden: true, PriorityFrom: "x"}, `^2 c/1 {"id":"a"} p1 | 3 c/2 {"id":"b"} | the cells of hidden columns are left out`},
-		{"p1", withHiddenRow, Options{SkipHidden: true}, `^3 c/2 {"id":"b","x":""} | rows that are hidden or filtered out are skipped`},
+		{"p1", withHiddenColumn, Options{SkipHidden: true, PriorityFrom: "x"}, `^2 c/1 {"id":"a"} p1 | 3 c/2 {"id":"b"}$`},
+		{"p1", withHiddenRow, Options{SkipHidden: true}, `^3 c/2 {"id":"b","x":""}$`},
 	} {
-		c.opts.HeaderLine = 1
+		c.opts.HeaderLine, c.opts.AsStored = 1, mergedCell
 		if got := describe(example{text: edited(t, c.x, c.edit), key: "c/{@row}", opts: c.opts}.read(t)); !strings.Contains("^"+got+"$", c.want) {
 			t.Errorf("case %d:\n got %s\nwant %s", i, got, c.want)
 		}
 	}
 	_, err := example{text: edited(t, "t", down), key: "c/{x}-{id}"}.read(t)
-	if fault, is := errors.AsType[*Error](err); !is || !strings.Contains(strings.Join(fault.Notes, ""), "--fill-merged") {
+	if fault, is := errors.AsType[*Error](err); !is || !strings.Contains(fault.Hint, "--fill-merged") {
 		t.Errorf("a merged key: %#v", err)
 	}
 }

@@ -37,7 +37,6 @@ const lastDay = 2_958_465 // 9999-12-31
 // replaced with a format that prints only its kind, such as "date", and every cell is read both as stored and as formatted.
 type cellReader struct {
 	epoch time.Time
-	long  tally // numbers of more than 15 digits
 }
 
 func newCellReader(book *excelize.File) (*cellReader, error) {
@@ -143,7 +142,7 @@ func kindOf(id int, code string) string {
 }
 
 // text returns a cell, given what the workbook stores and what the replaced format makes of it.
-func (c *cellReader) text(line int, stored, formatted string) string {
+func (c *cellReader) text(stored, formatted string) string {
 	if stored == formatted {
 		return strings.ReplaceAll(stored, "\r\n", "\n")
 	}
@@ -158,12 +157,8 @@ func (c *cellReader) text(line int, stored, formatted string) string {
 		return c.timeText(number, kind)
 	case strings.TrimLeft(formatted, "0") == strings.TrimLeft(stored, "0"): // the format has only added leading zeros
 		return formatted
-	}
-	if math.Abs(number) >= 1e15 {
-		c.long.add(line)
-		if !strings.ContainsAny(stored, ".eE") { // another program wrote more digits than a float has
-			return stored
-		}
+	case math.Abs(number) >= 1e15 && !strings.ContainsAny(stored, ".eE"): // another program wrote more digits than a float has
+		return stored
 	}
 	return strconv.FormatFloat(number, 'f', -1, 64)
 }

@@ -58,21 +58,21 @@ func (a *areas) at(line, column int) *area {
 	return nil
 }
 
-// sheetLayout applies merges, links and hiding to the rows of a sheet. Unless an option says otherwise it changes
-// no value and no key, because posting a file again must find the items that it made before.
+// sheetLayout applies merges, links and hiding to the rows of a sheet while they are read as a table. Unless an option says otherwise
+// it changes no value and no key, because posting a file again must find the items that it made before.
 type sheetLayout struct {
 	*sheetSurvey
 	r          *reader
 	header     []string
 	headerLine int
+	lastLine   int // the last one that the table has read
 	// steers is true for each column that a flag such as --priority-from reads, unless the column gives the key or the id.
 	steers    []bool
 	linkNames map[int]string
-	hidden    tally
 }
 
 func (s *sheetLayout) begin(line int, header []string) {
-	s.header, s.headerLine = header, line
+	s.header, s.headerLine, s.lastLine = header, line, line
 	s.steers = make([]bool, len(header))
 	s.linkNames = map[int]string{}
 	for _, c := range slices.Concat(s.r.columns, s.r.keyColumns) {
@@ -87,8 +87,9 @@ func (s *sheetLayout) begin(line int, header []string) {
 	s.merges.begin(len(header))
 	s.merges.enter(line)
 	for i := range header {
-		if merge := s.merges.at(line, i); merge != nil && merge.left == i {
-			s.found[mergedHeader].add(line, i)
+		// Such a header often has two lines of names, of which the second would become an item.
+		if merge := s.merges.at(line, i); merge != nil && s.r.opts.HeaderLine == 0 {
+			s.doubt(mergedHeader, line, i)
 		}
 	}
 }
@@ -96,6 +97,7 @@ func (s *sheetLayout) begin(line int, header []string) {
 // enter moves on to a row, and records the text of each merged range that starts there. It must be called for every row below the
 // header, because a merged range may start in a row that is skipped.
 func (s *sheetLayout) enter(line int, cells []string) {
+	s.lastLine = line
 	s.links.enter(line)
 	s.merges.enter(line)
 	for i, cell := range cells[:min(len(cells), len(s.header))] {
@@ -105,12 +107,7 @@ func (s *sheetLayout) enter(line int, cells []string) {
 	}
 }
 
-func (s *sheetLayout) skipsRow(line int) bool {
-	if s.hiddenRows[line] {
-		s.hidden.add(line)
-	}
-	return s.hiddenRows[line] && s.r.opts.SkipHidden
-}
+func (s *sheetLayout) skipsRow(line int) bool { return s.hiddenRows[line] && s.r.opts.SkipHidden }
 
 // fillMerged applies the merged ranges to a row. It returns the cells twice: stored goes into the item's value, and seen is what flags
 // such as --priority-from read.
@@ -127,37 +124,26 @@ func (s *sheetLayout) fillMerged(line int, cells []string) (stored, seen []strin
 		// Otherwise a heading that spans the table would be read as a priority.
 		case s.steers[i] && s.steers[merge.left]:
 			seen[i] = merge.text
-			s.found[mergedSteering].add(line, i)
+			s.doubt(mergedCell, line, i)
 		default:
-			s.found[mergedCell].add(line, i)
+			s.doubt(mergedCell, line, i)
 		}
 	}
 	return stored, seen
 }
 
-func (s *sheetLayout) skipsCell(line, column int, cell string) bool {
-	switch {
-	case !s.hiddenColumns[column], cell == "":
-	case s.r.opts.SkipHidden:
-		s.found[skippedColumn].add(line, column)
-	default:
-		s.found[hiddenColumn].add(line, column)
-	}
+func (s *sheetLayout) skipsCell(_, column int, _ string) bool {
 	return s.hiddenColumns[column] && s.r.opts.SkipHidden
 }
 
-// appendLink appends the address of a cell's hyperlink to a row's JSON value, as a member of its own, if --links is given. Without that
-// flag, it counts the links whose address the cell's text does not show.
-func (s *sheetLayout) appendLink(value []byte, line, column int, cell string) []byte {
-	switch link := s.links.at(line, column); {
-	case link == nil, link.text == "":
-	case s.r.opts.Links:
-		value = append(render.AppendString(value, s.linkName(column)), ':')
-		return append(render.AppendString(value, link.text), ',')
-	case link.text != cell && link.text != cell+"/" && link.text != "mailto:"+cell:
-		s.found[linked].add(line, column)
+// appendLink appends the address of a cell's hyperlink to a row's JSON value, as a member of its own, if --links is given.
+func (s *sheetLayout) appendLink(value []byte, line, column int, _ string) []byte {
+	link := s.links.at(line, column)
+	if !s.r.opts.Links || link == nil || link.text == "" {
+		return value
 	}
-	return value
+	value = append(render.AppendString(value, s.linkName(column)), ':')
+	return append(render.AppendString(value, link.text), ',')
 }
 
 // linkName returns the name of the JSON member that holds a column's hyperlink. The name ends with _link, so it cannot clash with the

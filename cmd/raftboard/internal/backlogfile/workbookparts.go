@@ -5,22 +5,24 @@ import (
 	"cmp"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/htmlindex"
 
 	"raftboard/cmd/raftboard/internal/spool"
+	"raftboard/internal/system/platform"
 )
 
 // errLongElement is a constant: an element of a part is longer than a row may be.
 var errLongElement = errors.New("an element is too long")
 
-// archive reads the parts of a workbook, which are the XML files in its zip archive, without the library
-// excelize. That library shows merges, links, formulas and fonts only after it has built the whole sheet in
-// memory, and it takes a damaged sheet for a shorter one.
+// archive gives the survey the parts of a workbook, which are the XML files in its zip archive.
 type archive struct {
 	parts        map[string]*zip.File // by name in lower case
 	main         string               // the name of workbook.xml
@@ -29,7 +31,7 @@ type archive struct {
 	stopped      func() error         // returns an error once the reading should end
 }
 
-// openArchive verifies the size and the checksum of every part.
+// openArchive verifies the size and the checksum of every part. The library excelize takes a damaged part for a shorter one.
 func (r *reader) openArchive(raw *spool.Spool) (*archive, error) {
 	files, err := zip.NewReader(raw, raw.Size())
 	if err != nil {
@@ -59,6 +61,40 @@ func (r *reader) openArchive(raw *spool.Spool) (*archive, error) {
 		}
 	}
 	return a, nil
+}
+
+const copyName = "copy.xlsx"
+
+// copyToFolder makes a folder with a copy of the workbook, and with room for the library to unpack it.
+func copyToFolder(raw *spool.Spool, unpacked int64) (dir string, err error) {
+	if err := checkRoom(spool.Dir(), raw.Size()+3*unpacked); err != nil {
+		return "", err
+	}
+	if dir, err = os.MkdirTemp(spool.Dir(), "raftboard-"); err != nil {
+		return "", err
+	}
+	file, err := os.Create(filepath.Join(dir, copyName))
+	if err == nil {
+		_, err = io.Copy(file, raw.Reader())
+		err = errors.Join(err, file.Close())
+	}
+	if err != nil {
+		return "", errors.Join(err, os.RemoveAll(dir))
+	}
+	return dir, nil
+}
+
+// checkRoom fails unless dir has that many bytes free. The check is needed because excelize ignores a failed write to its temporary
+// files, and then gives wrong cells.
+func checkRoom(dir string, bytes int64) error {
+	free, err := platform.DiskFree(dir)
+	if err != nil {
+		return fmt.Errorf("the free space in %s is unknown", dir)
+	}
+	if free < uint64(bytes) {
+		return fmt.Errorf("%s has less than %d bytes free", dir, bytes)
+	}
+	return nil
 }
 
 // partName resolves a reference from one part to another.
@@ -127,15 +163,12 @@ func charsetReader(label string, in io.Reader) (io.Reader, error) {
 	return enc.NewDecoder().Reader(in), nil
 }
 
-// relation is a part's reference to another part or to an address.
-type relation struct{ kind, target string }
-
-// relations returns the relations of the named part, by their ids.
-func (a *archive) relations(name string) (map[string]relation, error) {
-	found := map[string]relation{}
+// targets returns the other parts and the addresses to which the named part refers, by the ids that it uses for them.
+func (a *archive) targets(name string) (map[string]string, error) {
+	found := map[string]string{}
 	return found, a.eachElement(path.Join(path.Dir(name), "_rels", path.Base(name)+".rels"), func(e element) error {
 		if e.Name.Local == "Relationship" {
-			found[e.attribute("Id")] = relation{path.Base(e.attribute("Type")), e.attribute("Target")}
+			found[e.attribute("Id")] = e.attribute("Target")
 		}
 		return nil
 	})

@@ -1,8 +1,10 @@
 package backlogfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,32 +13,28 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// A survey is a pass over the XML of a workbook, before the library excelize reads its cells. It measures the rows,
-// collects merges, links and hidden cells, and counts the cells whose stored value differs from what the sheet shows.
+// The library excelize streams only the text of a sheet's cells. To tell of hidden columns, formulas, fonts, merges or links, it first
+// builds the whole sheet in memory, at many times its size. It also builds a row however large that is. So a survey streams through
+// the XML before the library does, measures the rows, and collects just those facts.
 
 // bookSurvey has what the sheets of a workbook share.
 type bookSurvey struct {
 	*archive
 	sheetParts map[string]string // by the sheet's name
 	stale      bool              // a spreadsheet program would not trust the results of the formulas
-	texts      []textFacts
-	styleSheet styleSheet
-	styles     []cellStyle
+	texts      []textFacts       // of the texts that cells refer to by their index
+	styles     []Doubts          // of a filled cell, by the index of its style
 }
 
-func surveyBook(a *archive) (*bookSurvey, error) {
-	b := &bookSurvey{archive: a, sheetParts: map[string]string{}}
-	relations, err := a.relations(a.main)
+func surveyBook(book *excelize.File, a *archive) (*bookSurvey, error) {
+	b := &bookSurvey{archive: a, sheetParts: map[string]string{}, styles: doubtsOfStyles(book)}
+	targets, err := a.targets(a.main)
 	visit := func(e element) error {
 		switch e.Name.Local {
 		case "sheet":
-			b.sheetParts[e.attribute("name")] = partName(a.main, relations[e.attribute("id")].target)
+			b.sheetParts[e.attribute("name")] = partName(a.main, targets[e.attribute("id")])
 		case "calcPr":
-			completed := e.attribute("calcCompleted")
-			wasCutShort := completed != "" && !isTrue(completed)
-			b.stale = isTrue(e.attribute("fullCalcOnLoad")) || e.attribute("calcMode") == "manual" || wasCutShort
-		case "styleSheet":
-			return e.decode(&b.styleSheet)
+			b.stale = isTrue(e.attribute("fullCalcOnLoad")) || !isTrue(cmp.Or(e.attribute("calcCompleted"), "true"))
 		case "si":
 			var text richText
 			err := e.decode(&text)
@@ -45,68 +43,131 @@ func surveyBook(a *archive) (*bookSurvey, error) {
 		}
 		return nil
 	}
-	err = errors.Join(err, a.eachElement(a.main, visit), a.eachElement("xl/sharedstrings.xml", visit))
-	// The styles are read as one element, without the usual limit on its size. Years of copying between workbooks leave very many.
-	unbounded := *a
-	unbounded.elementBytes = a.unpacked
-	err = errors.Join(err, unbounded.eachElement("xl/styles.xml", visit))
-	b.styles = b.styleSheet.cellStyles()
-	return b, err
+	return b, errors.Join(err, a.eachElement(a.main, visit), a.eachElement("xl/sharedstrings.xml", visit))
+}
+
+func doubtsOfStyles(book *excelize.File) []Doubts {
+	all := book.Styles
+	if all == nil || all.CellXfs == nil {
+		return nil
+	}
+	showsNothing := map[int]bool{}
+	if all.NumFmts != nil {
+		for _, format := range all.NumFmts.NumFmt {
+			showsNothing[format.NumFmtID] = format.FormatCode == ";;;" || format.FormatCode == ";;"
+		}
+	}
+	doubts := make([]Doubts, len(all.CellXfs.Xf))
+	for i, style := range all.CellXfs.Xf {
+		doubts[i].setIf(blanked, style.NumFmtID != nil && showsNothing[*style.NumFmtID])
+		if style.FontID == nil || all.Fonts == nil {
+			continue
+		}
+		if font := elementAt(all.Fonts.Font, *style.FontID); font != nil {
+			doubts[i].setIf(struck, font.Strike != nil && font.Strike.Value())
+			doubts[i].setIf(raised, font.VertAlign != nil && isRaised(font.VertAlign.Value()))
+		}
+	}
+	return doubts
+}
+
+func isRaised(position string) bool { return position == "superscript" || position == "subscript" }
+
+// elementAt returns list[i], or the zero value if the index is out of range, as it may be in a damaged file.
+func elementAt[T any](list []T, i int) (element T) {
+	if 0 <= i && i < len(list) {
+		return list[i]
+	}
+	return element
+}
+
+// richText is a shared or an inline string. Each of its runs has a font of its own.
+type richText struct {
+	Text string `xml:"t"`
+	Runs []struct {
+		Strike   *fontProperty `xml:"rPr>strike"`
+		Position fontProperty  `xml:"rPr>vertAlign"`
+		Text     string        `xml:"t"`
+	} `xml:"r"`
+}
+
+type fontProperty struct {
+	Value string `xml:"val,attr"`
+}
+
+// textFacts is what must be known of a text without keeping it.
+type textFacts struct {
+	bytes  uint32
+	doubts Doubts
+	filled bool // it is more than white space
+}
+
+// escape is a constant: it matches the code with which a workbook stores a UTF-16 unit that XML may not have.
+var escape = lazyregexp.New(`_x[[:xdigit:]]{4}_`)
+
+func (t richText) facts() (facts textFacts) {
+	// The library decodes the escapes of a text, but drops the halves of a surrogate pair.
+	isSurrogate := func(code string) bool {
+		return "_XD800_" <= strings.ToUpper(code) && strings.ToUpper(code) <= "_XDFFF_"
+	}
+	add := func(text string, doubts Doubts) {
+		facts.bytes += uint32(len(text))
+		if strings.TrimSpace(text) != "" {
+			doubts.setIf(escaped, slices.ContainsFunc(escape.FindAllString(text, -1), isSurrogate))
+			facts.doubts |= doubts
+			facts.filled = true
+		}
+	}
+	add(t.Text, 0)
+	for _, run := range t.Runs {
+		var doubts Doubts
+		doubts.setIf(struck, run.Strike != nil && isTrue(cmp.Or(run.Strike.Value, "true")))
+		doubts.setIf(raised, isRaised(run.Position.Value))
+		add(run.Text, doubts)
+	}
+	return facts
 }
 
 // sheetSurvey is what a pass over a sheet finds before the library builds any of its rows.
 type sheetSurvey struct {
 	book          *bookSurvey
-	relations     map[string]relation
+	name          string
+	targets       map[string]string
+	hasData       bool
 	stale         bool
 	bytes         int64 // of all cells; many can share one long text
 	longLine      int   // the first row that takes more than a row may, or 0
 	hiddenRows    map[int]bool
 	hiddenColumns []bool
 	merges, links areas
-	found         [differenceCount]cellTally
+	settled       Doubts // by the flags
+	doubtful      []doubtfulCell
 
 	line, column int // of the last cell; columns count from 0
 	lineBytes    int64
-	rule         area // of the conditional format that is being read
 }
 
-func (b *bookSurvey) surveySheet(name string) (s *sheetSurvey, err error) {
+func (b *bookSurvey) sheet(name string, opts Options) (s *sheetSurvey, err error) {
 	part := b.sheetParts[name]
-	s = &sheetSurvey{book: b, stale: b.stale, hiddenRows: map[int]bool{}, hiddenColumns: make([]bool, maxColumns)}
-	if s.relations, err = b.relations(part); err != nil {
+	if b.parts[part] == nil {
+		return nil, fmt.Errorf("the sheet %s is missing", quote(name))
+	}
+	s = &sheetSurvey{book: b, name: name, hiddenRows: map[int]bool{}, hiddenColumns: make([]bool, maxColumns), settled: opts.AsStored}
+	s.settled.setIf(hiddenRow|hiddenColumn, opts.SkipHidden)
+	s.settled.setIf(computedLink, !opts.Links)
+	if s.targets, err = b.targets(part); err != nil {
 		return nil, err
 	}
 	if err := b.eachElement(part, s.visit); err != nil {
 		return nil, err
 	}
-	if !s.stale {
-		s.found[staleResult] = cellTally{}
-	}
-	for _, related := range s.relations {
-		if related.kind == "comments" || related.kind == "drawing" { // a threaded comment is stored as a plain one too
-			// These parts hold no cell. If one is damaged, the user only misses the note that comments or pictures are not posted.
-			_ = b.eachElement(partName(part, related.target), s.visitAttachment)
-		}
+	// A sheet says only behind its cells that it needs recalculating. That is rare, so it is then surveyed again.
+	if s.stale && !b.stale {
+		staleBook := *b
+		staleBook.stale = true
+		return staleBook.sheet(name, opts)
 	}
 	return s, nil
-}
-
-func (s *sheetSurvey) visitAttachment(e element) error {
-	switch e.Name.Local {
-	case "comment":
-		at := areaOf(e.attribute("ref"))
-		s.found[commented].add(at.top, at.left)
-	case "twoCellAnchor", "oneCellAnchor", "absoluteAnchor":
-		var anchor struct {
-			Row    int `xml:"from>row"`
-			Column int `xml:"from>col"`
-		}
-		err := e.decode(&anchor)
-		s.found[drawn].add(anchor.Row+1, anchor.Column)
-		return err
-	}
-	return nil
 }
 
 func (s *sheetSurvey) visit(e element) error {
@@ -116,68 +177,53 @@ func (s *sheetSurvey) visit(e element) error {
 	}
 	// A row or a column is also hidden if its height or width is 0.
 	isHidden := func(sizeAttribute string) bool {
-		n, err := strconv.ParseFloat(e.attribute(sizeAttribute), 64)
+		n, err := strconv.ParseFloat(cmp.Or(e.attribute(sizeAttribute), "1"), 64)
 		return isTrue(e.attribute("hidden")) || err == nil && n == 0
 	}
 	switch e.Name.Local {
-	case "c": // a cell, whose attribute "s" is the index of its style
-		return s.visitCell(e, elementAt(s.book.styles, number("s")))
+	case "c":
+		return s.visitCell(e)
 	case "row":
-		// The library excelize joins a row whose number is out of order to the row before it.
-		if line := number("r"); line != 0 && line <= s.line {
-			s.found[misplaced].add(line, 0)
-		} else {
-			s.line = max(line, s.line+1) // a row without a number follows the last one
-			s.lineBytes = 0
+		line := cmp.Or(number("r"), s.line+1)
+		if line <= s.line { // the library would join it to the row before it
+			return fmt.Errorf("row %d is stored out of order", line)
 		}
-		s.column = -1
+		s.line, s.column, s.lineBytes = line, -1, 0
 		if isHidden("ht") {
 			s.hiddenRows[s.line] = true
 		}
 	case "col":
-		first := max(number("min"), 1)
-		last := min(number("max"), maxColumns)
 		if isHidden("width") {
-			for i := first; i <= last; i++ {
+			for i := max(number("min"), 1); i <= min(number("max"), maxColumns); i++ {
 				s.hiddenColumns[i-1] = true
 			}
 		}
 	case "sheetCalcPr":
-		s.stale = s.stale || isTrue(e.attribute("fullCalcOnLoad"))
+		s.stale = isTrue(e.attribute("fullCalcOnLoad"))
 	case "mergeCell":
 		s.merges.add(areaOf(e.attribute("ref")))
 	case "hyperlink":
 		link := areaOf(e.attribute("ref"))
-		link.text = s.relations[e.attribute("id")].target
+		link.text = s.targets[e.attribute("id")]
 		if e.attribute("location") != "" {
 			link.text += "#" + e.attribute("location")
 		}
 		s.links.add(link)
-	case "conditionalFormatting":
-		first, _, _ := strings.Cut(e.attribute("sqref"), " ")
-		s.rule = areaOf(first)
-	case "cfRule": // a rule of a conditional format, whose attribute "dxfId" is the index of its style
-		style := elementAt(s.book.styleSheet.Conditional, number("dxfId"))
-		if e.attribute("dxfId") != "" && (style.Format != nil || style.Font.differences() != 0) {
-			s.found[conditionalFormat].add(s.rule.top, s.rule.left)
-		}
 	}
 	return nil
 }
 
-// volatileFormula is a constant: it matches a formula whose result changes although its workbook does not.
-var volatileFormula = lazyregexp.New(`(?i)\b(NOW|TODAY|RAND|RANDBETWEEN|RANDARRAY)\(|\[\d+\][^!"]*!`)
+// formula is that of a cell. If other cells share it, Range names them all, and theirs is empty.
+type formula struct {
+	Text  string `xml:",chardata"`
+	Range string `xml:"ref,attr"`
+}
 
-// literalLink is a constant: it matches a HYPERLINK formula whose address is written out, and captures that.
-var literalLink = lazyregexp.New(`(?i)^\s*=?HYPERLINK\(\s*"([^"]*)"\s*[,)]`)
-
-// escapedCharacter is a constant: it matches an escape, which the library does not decode in a formula's result.
-var escapedCharacter = lazyregexp.New(`_x[[:xdigit:]]{4}_`)
-
-func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
+func (s *sheetSurvey) visitCell(e element) error {
 	var cell struct {
-		Formula *string   `xml:"f"`
-		Values  []string  `xml:"v"`
+		Style   int       `xml:"s,attr"`
+		Formula *formula  `xml:"f"`
+		Value   *string   `xml:"v"`
 		Inline  *richText `xml:"is"`
 	}
 	if err := e.decode(&cell); err != nil {
@@ -188,67 +234,64 @@ func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 	if column, _, err := excelize.CellNameToCoordinates(e.attribute("r")); err == nil {
 		s.column = column - 1
 	}
-	kind := e.attribute("t")
-	value := elementAt(cell.Values, len(cell.Values)-1)
-	text := textFacts{bytes: uint32(len(value))}
-	if kind == "s" && value != "" { // the value is the index of a text that the workbook's cells share
-		i, _ := strconv.Atoi(strings.TrimSpace(value))
-		if i < 0 || i >= len(s.book.texts) { // the library would read an empty cell
+	var text textFacts
+	switch kind := e.attribute("t"); {
+	case cell.Inline != nil:
+		text = cell.Inline.facts()
+	case cell.Value == nil || *cell.Value == "":
+	case kind == "s": // the value is the index of a shared text
+		i, err := strconv.Atoi(strings.TrimSpace(*cell.Value))
+		if err != nil || i < 0 || i >= len(s.book.texts) { // the library would read another text, or none
 			return fmt.Errorf("a cell in row %d refers to a text that the workbook does not have", s.line)
 		}
 		text = s.book.texts[i]
-	} else if cell.Inline != nil {
-		text = cell.Inline.facts()
+	default:
+		text = textFacts{bytes: uint32(len(*cell.Value)), filled: strings.TrimSpace(*cell.Value) != ""}
+		text.doubts.setIf(escaped, escape.MatchString(*cell.Value)) // the library decodes none in a formula's result
+	}
+	if s.column >= maxColumns || text.filled && s.column <= previous { // the library would move it to another column
+		return fmt.Errorf("a cell in row %d is stored out of order", s.line)
 	}
 	s.bytes += int64(text.bytes)
 	s.lineBytes += int64(text.bytes)
 	if s.lineBytes > s.book.elementBytes && s.longLine == 0 {
 		s.longLine = s.line
 	}
-	found := text.found
-	if text.bytes > 0 {
-		found |= style.font | style.ofValue(kind, value)
-		found.setIf(misplaced, s.column <= previous)
-	}
-	// A formula has a stored result if the cell has content. An empty text (type "str") counts too, but an empty number does not.
+	doubts := text.doubts
 	if cell.Formula != nil {
-		hasResult := text.bytes > 0 || kind == "str" && len(cell.Values) > 0
-		found |= s.visitFormula(*cell.Formula, hasResult)
+		// An empty text (type "str") is a result, but an empty number is none.
+		hasResult := text.bytes > 0 || e.attribute("t") == "str" && cell.Value != nil
+		doubts.setIf(noResult, !hasResult)
+		doubts.setIf(staleResult, hasResult && s.book.stale)
+		doubts |= s.visitLinkFormula(*cell.Formula)
 	}
-	for d := range s.found {
-		if found&(1<<d) != 0 {
-			s.found[d].add(s.line, s.column)
-		}
+	if text.filled {
+		doubts |= elementAt(s.book.styles, cell.Style)
 	}
+	if text.filled || doubts&noResult != 0 {
+		s.hasData = true
+		doubts.setIf(hiddenColumn, s.hiddenColumns[s.column])
+		doubts.setIf(hiddenRow, s.hiddenRows[s.line])
+	}
+	s.doubt(doubts, s.line, s.column)
 	return nil
 }
 
-func (s *sheetSurvey) visitFormula(formula string, hasResult bool) (found differences) {
-	found.setIf(uncomputed, !hasResult)
-	// Every result is counted as stale for now. surveySheet drops that count at the end, unless the sheet needs recalculating.
-	found.setIf(staleResult, hasResult)
-	found.setIf(volatileResult, hasResult && volatileFormula.MatchString(formula))
-	if link := literalLink.FindStringSubmatch(formula); link != nil {
-		s.links.add(area{top: s.line, bottom: s.line, left: s.column, right: s.column, text: link[1]})
-	} else {
-		found.setIf(linkFormula, strings.Contains(strings.ToUpper(formula), "HYPERLINK("))
-	}
-	return found
-}
+// literalLink is a constant: it matches a HYPERLINK formula whose address is written out, and captures that.
+var literalLink = lazyregexp.New(`(?i)^\s*=?HYPERLINK\(\s*"([^"]*)"\s*[,)]`)
 
-// ofValue tells how a cell's posted value differs from what the sheet shows. kind and value are the cell's type and content in the XML:
-// "e" is an error, "s", "str" and "inlineStr" are texts, and "n" or no type is a number.
-func (s cellStyle) ofValue(kind, value string) (found differences) {
-	switch kind {
-	case "e":
-		found.setIf(errorValue, true)
-	case "s", "str", "inlineStr":
-		found.setIf(numberFormat, s.changesText)
-		found.setIf(escapedText, escapedCharacter.MatchString(value))
-	case "", "n":
-		if n, err := strconv.ParseFloat(value, 64); err == nil {
-			return s.ofNumber(n)
-		}
+// visitLinkFormula records the address of a HYPERLINK formula.
+func (s *sheetSurvey) visitLinkFormula(f formula) Doubts {
+	if !strings.Contains(strings.ToUpper(f.Text), "HYPERLINK(") {
+		return 0
 	}
-	return found
+	link := literalLink.FindStringSubmatch(f.Text)
+	if link == nil {
+		return computedLink
+	}
+	s.links.add(area{top: s.line, bottom: s.line, left: s.column, right: s.column, text: link[1]})
+	if shared := areaOf(f.Range); shared.top != shared.bottom || shared.left != shared.right {
+		return computedLink // the other cells would lack the link
+	}
+	return 0
 }
