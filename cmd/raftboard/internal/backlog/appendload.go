@@ -36,6 +36,7 @@ type load struct {
 	flags    fromFlags
 	common   *boardpb.Append // its source is the name of the input
 	folder   *folderSource   // nil unless the name of a folder has yet to be chosen
+	notes    *notes          // nil unless the input is a folder
 	board    *client.Board
 	keys     []string
 	progress *cli.ProgressLine
@@ -55,17 +56,22 @@ type load struct {
 	invalidated int // the existing rows whose entries are invalidated
 }
 
-// row returns the append for row i. Its source names the input and the line, and is cut in the middle if it is too long.
+// row returns the append for row i.
 func (l *load) row(i int) (*boardpb.Append, error) {
 	item, err := l.file.Item(i)
-	source := strings.TrimSuffix(strings.TrimSuffix(l.common.Source, "/")+"/"+item.GetSource(), "/")
-	source = fmt.Sprintf("%s:%d", strings.ToValidUTF8(source, "\ufffd"), l.file.Line(i))
+	return &boardpb.Append{Key: item.GetKey(), Value: item.GetValue(), Source: l.source(item.GetSource(), l.file.Line(i)),
+		Summary: l.common.Summary, Cites: l.common.Cites, ForClaim: l.common.ForClaim, Keep: l.common.Keep}, err
+}
+
+// source names the input, the path within it if it is a folder, and the line. It is cut in the middle if it is too long.
+func (l *load) source(path string, line int) string {
+	source := strings.TrimSuffix(strings.TrimSuffix(l.common.Source, "/")+"/"+path, "/")
+	source = fmt.Sprintf("%s:%d", strings.ToValidUTF8(source, "\ufffd"), line)
 	if len(source) > state.MaxText {
 		const half = state.MaxText/2 - len("…")
 		source = strings.ToValidUTF8(source[:half]+"…"+source[len(source)-half:], "")
 	}
-	return &boardpb.Append{Key: item.GetKey(), Value: item.GetValue(), Source: source,
-		Summary: l.common.Summary, Cites: l.common.Cites, ForClaim: l.common.ForClaim, Keep: l.common.Keep}, err
+	return source
 }
 
 // prepare checks every row, and finds those that the board has.
@@ -90,6 +96,11 @@ func (l *load) prepare(ctx context.Context) (err error) {
 		sizes[i] = size{uint32(bytes), uint32(check.inMemory(bytes, row.Value))}
 		pattern.add(row.Key)
 	}
+	if l.flags.isFolder {
+		if l.notes, err = newNotes(l.file); err != nil {
+			return err
+		}
+	}
 	l.keys = slices.Sorted(maps.Keys(l.versions))
 	if err := l.catchUp(ctx, l.keysInUse(ctx, pattern.String())); err != nil {
 		return err
@@ -98,6 +109,7 @@ func (l *load) prepare(ctx context.Context) (err error) {
 		l.common.Source, l.outdated, l.ofOtherFolder = l.folder.choose()
 		l.folder = nil
 	}
+	l.matchNotes()
 	var bytes, inMemory uint64
 	for i, row := range sizes {
 		if !l.onBoard[i] {
@@ -218,19 +230,35 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	rest, sameName := strings.CutPrefix(e.Source, strings.TrimSuffix(l.common.Source, "/"))
 	// A source goes on with ":LINE" after the name of a file, and with "/FILE" after that of a folder.
 	fromThisInput := sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard
-	i, found := l.file.Find(e.Key, e.Value)
+	found := l.find(e, invalidated)
 	if l.folder != nil && (found || !invalidated) {
 		l.folder.note(e, ref, found)
 	}
-	switch {
-	case found && !l.onBoard[i]:
-		l.onBoard[i] = true
-		l.existing++
-		if invalidated {
-			l.invalidated++
-		}
-	case !found && !invalidated && fromThisInput:
+	if !found && !invalidated && fromThisInput {
 		l.outdated = append(l.outdated, ref)
+	}
+}
+
+// find tells whether the input has an entry's value. It marks the row of a file at once, and leaves those of a folder to matchNotes.
+func (l *load) find(e *boardpb.Entry, invalidated bool) bool {
+	if l.notes != nil {
+		return l.notes.add(e.Key, e.Value, noteEntry{e.Source, invalidated})
+	}
+	i, found := l.file.Find(e.Key, e.Value)
+	if found {
+		l.markExisting(i, invalidated)
+	}
+	return found
+}
+
+func (l *load) markExisting(row int, invalidated bool) {
+	if l.onBoard[row] {
+		return
+	}
+	l.onBoard[row] = true
+	l.existing++
+	if invalidated {
+		l.invalidated++
 	}
 }
 
@@ -337,6 +365,7 @@ func (l *load) send(ctx context.Context) error {
 		case refused.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 			before := l.existing
 			err = l.catchUp(ctx, keys)
+			l.matchNotes()
 			if l.existing > before { // another load is adding these rows
 				lastWrite = time.Now()
 			} else if err == nil && time.Since(lastWrite) > cmp.Or(l.flags.post.WaitForRoom, time.Minute) {
