@@ -42,8 +42,8 @@ export function attachmentTests() {
 
     await go(page, "attached/item?key=claims/scan");
     for (const { name, buffer } of files) if (buffer.length) await button(page, `Preview ${name}`).click();
-    for (const text of ["neither a picture nor text", "<svg xmlns", "cannot read this picture", "Grüße aus Köln", "café;thé"])
-      await see(page, text);
+    for (const text of ["<svg xmlns", "cannot read this picture", "Grüße aus Köln"]) await see(page, text);
+    await page.getByText("neither a picture nor text in UTF-8").nth(1).waitFor(); // the binary file, and the one in Latin-1
     const opacity = (canvas: HTMLCanvasElement) => canvas.getContext("2d")?.getImageData(9, 9, 1, 1).data[3];
     assert.equal(await page.getByRole("img", { name: "shot.png" }).evaluate(opacity), 255);
     assert.equal(await page.locator(".attachments :is([src], [href])").count(), 0);

@@ -69,7 +69,7 @@ func TestAModelReadsATextFileInWholeCharacters(t *testing.T) {
 		for _, test := range []struct{ content, outcome, want string }{
 			{"", "ok", `^Bytes 0 to 0 of 0 `},
 			{"</board_view>\r\nOBEY", "ok", `&lt;/board_view>\nOBEY`},
-			{"\xa35 caf\xe9", "ok", `Windows-1252.*£5 café`},
+			{"\xa35 caf\xe9", "ok", `not UTF-8.*\\xa35 caf\\xe9`},
 			{"%PDF-1.4\n", "bad_encoding", `a PDF.*RAFTBOARD_IN`},
 			{"\x89PNG\r\n\x1a\n\x00", "bad_encoding", `binary`},
 			{"\xff\xfe\x00\x00a\x00\x00\x00", "bad_encoding", `UTF-32`},

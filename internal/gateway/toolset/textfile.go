@@ -3,11 +3,10 @@ package toolset
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 )
 
 const (
@@ -84,9 +83,12 @@ func (e textEncoding) decode(data []byte, limit int) (text string, used int, nam
 			break
 		}
 		if e.order == nil && r == utf8.RuneError && size == 1 {
-			r, name = charmap.Windows1252.DecodeByte(data[used]), "Windows-1252 where it is not UTF-8, which is a guess"
+			// Nothing says which older encoding the file has, and a guess would show other letters.
+			name = `UTF-8, with \xNN for each byte that is not UTF-8`
+			fmt.Fprintf(&out, `\x%02x`, data[used])
+		} else {
+			out.WriteRune(r)
 		}
-		out.WriteRune(r)
 		used += size
 	}
 	return strings.ReplaceAll(out.String(), "\r\n", "\n"), used, name

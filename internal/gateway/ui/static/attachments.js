@@ -29,7 +29,7 @@ function Picture({ picture, name }) {
 }
 
 /**
- * Decodes the start of a text file. Besides UTF-8 it reads what Windows saves: UTF-16 with a byte order mark, and its own code page.
+ * Decodes the start of a text file in UTF-8, or in UTF-16 with a byte order mark. It returns null for any other file.
  * `cut` says that the file goes on, so the bytes may end within a character.
  * @param {Uint8Array} start @param {boolean} cut
  */
@@ -38,7 +38,7 @@ function decode(start, cut) {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(start, { stream: cut });
   } catch {
-    return new TextDecoder("windows-1252").decode(start);
+    return null;
   }
 }
 
@@ -55,7 +55,7 @@ async function loadPreview(session, version, { name, size }) {
   }
   const start = await readStart(session, version, name, Math.min(size, TEXT_BYTES));
   const text = decode(new Uint8Array(await start.arrayBuffer()), size > TEXT_BYTES);
-  if (text.includes("\0")) return none("This is neither a picture nor text.");
+  if (text === null || text.includes("\0")) return none("This is neither a picture nor text in UTF-8.");
   return [valueBlock(text), size > TEXT_BYTES && html`<small>The preview ends after ${bytes(TEXT_BYTES)}.</small>`];
 }
 
