@@ -112,19 +112,13 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 
 // noteSkipped prints one line for each reason why files of a folder were skipped. It returns the whole list for -o json.
 func (a *app) noteSkipped(all []backlogfile.Skipped) (list []render.Object) {
-	// Both maps have the reasons as keys.
-	paths := map[string][]string{}
-	warn := map[string]func(string, ...any){}
+	paths := map[string][]string{} // by reason
 	for _, s := range all {
 		list = append(list, render.Obj("path", s.Path, "reason", s.Reason))
 		paths[s.Reason] = append(paths[s.Reason], render.Safe(s.Path))
-		warn[s.Reason] = a.console.Warn
-		if s.Loss {
-			warn[s.Reason] = a.console.WarnOfLoss
-		}
 	}
 	for _, reason := range slices.Sorted(maps.Keys(paths)) {
-		warn[reason]("skipped (%s): %s", reason, firstFew(paths[reason]))
+		a.console.Warn("skipped (%s): %s", reason, firstFew(paths[reason]))
 	}
 	return list
 }

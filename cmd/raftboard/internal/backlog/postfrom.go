@@ -73,14 +73,19 @@ func (f *fromFlags) declareShared(fs *pflag.FlagSet) {
 	})
 	cli.Repeatable(fs, "done-if")
 	fs.StringVar((*string)(&f.read.Format), "format", "", "read the file as csv, tsv, json, jsonl, xlsx or lines (default: detected)")
-	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as shift_jis (default: detected)")
+	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as windows-1252 (default: UTF-8, or what a byte order mark names)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "take the column names from this line (default: detected)")
+	fs.StringSliceVar(&f.read.Columns, "columns", nil, "give these `names` to the columns of a table without a header, or in place of those in --header-line")
 	fs.Func("delimiter", "split columns at this `character`; tab means a tab, and none a single column (default: detected)", f.setDelimiter)
 	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "how to read quotes: standard if they enclose cells, none if they are text (default: detected)")
+	fs.BoolVar(&f.read.PadRows, "pad-rows", false, "give a row with fewer cells than the header empty ones at its end")
+	fs.StringVar((*string)(&f.read.StrayRows), "stray-rows", "", "skip or keep the rows that repeat the header, or look like units or totals (default: refuse the file)")
 	fs.StringVar(&f.read.Sheet, "sheet", "", "read the workbook's sheet of this `name` (default: the only one with data)")
 	fs.BoolVar(&f.read.FillMerged, "fill-merged", false, "give every cell of a workbook's merged range the range's value")
 	fs.BoolVar(&f.read.Links, "links", false, "add the address of each hyperlink in a workbook as the field COLUMN_link")
 	fs.BoolVar(&f.read.SkipHidden, "skip-hidden", false, "leave out a workbook's hidden or filtered rows and its hidden columns")
+	fs.Var(&f.read.AsStored, "as-stored", backlogfile.AsStoredUsage())
+	cli.Repeatable(fs, "as-stored")
 	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "take the rows from this `field` of a JSON object")
 	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "wait this long for room whenever the board is full (default: stop)")
 }
@@ -296,6 +301,10 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, xlsx, lines", f.read.Format)
 	case f.read.Quoting != "" && f.read.Quoting != backlogfile.QuotingStandard && f.read.Quoting != backlogfile.QuotingNone:
 		return nil, exitcode.Usagef("--quoting none", "--quoting %q is neither standard nor none", f.read.Quoting)
+	case !slices.Contains([]backlogfile.StrayRows{"", backlogfile.StraySkip, backlogfile.StrayKeep}, f.read.StrayRows):
+		return nil, exitcode.Usagef("--stray-rows skip", "--stray-rows %q is neither skip nor keep", f.read.StrayRows)
+	case f.read.Columns != nil && strings.TrimSpace(strings.Join(f.read.Columns, "")) == "":
+		return nil, exitcode.Usagef("--columns question,answer", "--columns has no names")
 	case f.read.HeaderLine < 0:
 		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
 	}
@@ -324,9 +333,6 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 		return nil, ctx.Err()
 	}
 	if fault, is := errors.AsType[*backlogfile.Error](err); is {
-		for _, note := range fault.Notes {
-			a.console.Warn("%s: %s", f.place(0), f.reword(note))
-		}
 		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, f.place(fault.Line)+": "+f.reword(fault.Msg), f.reword(fault.Hint))
 	}
 	if err != nil {

@@ -1,144 +1,98 @@
 package backlogfile
 
 import (
-	"fmt"
+	"bytes"
+	"encoding/csv"
+	"errors"
 	"strings"
+
+	"raftboard/cmd/raftboard/internal/spool"
 )
 
-// maxColumns is the width of a spreadsheet.
-const maxColumns = 16_384
-
-// Quoting says what a quote at the start of a cell means.
-type Quoting string
-
-// The ways of quoting.
-const (
-	QuotingStandard Quoting = "standard" // it opens a quoted cell, as in RFC 4180
-	QuotingNone     Quoting = "none"     // it is text
-)
-
-// scanner splits text into records. It replaces encoding/csv, which either rejects a quote inside
-// a cell (5" disk) or, with LazyQuotes, lets an unclosed quote swallow the following rows.
-type scanner struct {
-	window
-	text      string // while a record is read, the unread rest of the window, which is the part of the input in memory
-	line      int    // the line at which the window starts
-	delimiter byte
-	trim      bool // drop the spaces around cells that are not quoted
-	quoting   Quoting
-
-	isSheet bool // the text was made from a sheet of a workbook, so each record counts as one line
-	columns int  // of the sheet's widest row
+// dialect is one way to split a text into cells.
+type dialect struct {
+	delimiter byte // '\n' for a single column
+	spaced    bool // the spaces around cells are layout, as in "id, name" or a Markdown table
 }
 
-// skipTo drops the lines above the given one.
-func (s *scanner) skipTo(line int) {
-	for s.line < line && s.more() {
-		if s.isSheet {
-			if _, err := s.next(nil); err != nil {
-				return // the next read meets the same error, and reports it
-			}
-		} else if end := strings.IndexByte(s.view(), '\n'); end >= 0 {
-			s.skip(end + 1)
-			s.line++
-		} else {
-			s.skip(len(s.view()))
-		}
+// recordsOf returns the records of a text from some line on.
+func (r *reader) recordsOf(text *spool.Spool, from place, d dialect) records {
+	if r.opts.Quoting == QuotingNone {
+		return &unquotedRecords{r.linesOf(text, from), d}
 	}
+	limiter := r.limitRows(text, from.offset)
+	parser := csv.NewReader(buffered(limiter, text.Size()))
+	parser.Comma, parser.TrimLeadingSpace, parser.FieldsPerRecord = rune(d.delimiter), d.spaced, -1
+	if d.delimiter == '\n' {
+		parser.Comma = '\uffff' // the library needs a delimiter, and this one is no character
+	}
+	// The strict mode refuses a quote inside a cell, as in 5" disk. This one accepts too much, so checkQuotes follows it.
+	parser.LazyQuotes = true
+	return &csvRecords{r: r, dialect: d, text: text, start: from.offset, place: from, limiter: limiter, parser: parser}
 }
 
-// next appends the cells of the next record to cells.
-func (s *scanner) next(cells []string) ([]string, error) {
-	line := s.line
-	view := s.view()
-	s.text = view
-	cells, err := s.record(cells)
+// csvRecords reads a text in which quotes enclose cells.
+type csvRecords struct {
+	r *reader
+	dialect
+	text    *spool.Spool
+	start   int64 // where the parser began
+	place         // behind the last record
+	limiter *rowLimiter
+	parser  *csv.Reader
+}
+
+func (c *csvRecords) next() (record, error) {
+	cells, parseErr := c.parser.Read()
+	if parseErr != nil && !errors.Is(parseErr, errLongRow) {
+		return record{}, parseErr
+	}
+	end := c.start + c.parser.InputOffset()
+	written, err := c.text.Record(c.offset, end)
 	if err != nil {
-		return nil, err
+		return record{}, diskError(err)
 	}
-	if s.text == "" && !s.seesEnd() { // the record has used up the view, which is as long as a row may be
-		return nil, s.r.rowTooLong(line)
+	body := bytes.TrimLeft(written, "\n") // the library skips empty lines
+	rec := record{line: c.line + len(written) - len(body), cells: cells, ended: bytes.HasSuffix(body, []byte("\n"))}
+	c.place = place{end, c.line + bytes.Count(written, []byte("\n"))}
+	c.limiter.rowBegins(end)
+	if bytes.ContainsRune(body, '"') {
+		rec.written = strings.TrimSuffix(string(body), "\n")
 	}
-	s.skip(len(view) - len(s.text))
-	if s.isSheet {
-		s.line = line + 1
+	switch {
+	case parseErr != nil && strings.Contains(rec.written, "\n"):
+		return rec, errorAt(rec.line, quoteHint, "a cell starts with a quote but does not end with one within %d bytes, the most that a row may take", c.r.limits.rowBytes)
+	case parseErr != nil:
+		return rec, c.r.rowTooLong(rec.line)
+	case rec.written != "":
+		err = rec.checkQuotes(c.dialect)
+	case c.spaced:
+		trimAll(cells)
 	}
-	return cells, nil
+	return rec, err
 }
 
-func (s *scanner) record(cells []string) ([]string, error) {
-	for len(cells) < maxColumns {
-		cell, err := s.cell()
-		if err != nil {
-			return nil, err
-		}
-		cells = append(cells, cell)
-		if s.text == "" {
-			return cells, nil
-		}
-		end := s.text[0]
-		s.text = s.text[1:]
-		if end == '\n' {
-			s.line++
-			return cells, nil
-		}
-	}
-	return nil, errorAt(s.line, "put each row on a line of its own", "the row has more than %d cells", maxColumns)
+// unquotedRecords reads a text in which quotes are like any other character.
+type unquotedRecords struct {
+	lines *lineReader
+	dialect
 }
 
-// cell reads up to the next delimiter or line end.
-func (s *scanner) cell() (string, error) {
-	if body, quoted := strings.CutPrefix(strings.TrimLeft(s.text, " "), `"`); quoted && s.quoting != QuotingNone {
-		if end := closingQuote(body); end >= 0 {
-			if rest := strings.TrimLeft(body[end+1:], " "); rest == "" || s.endsCell(rest[0]) {
-				s.text = rest
-				s.line += strings.Count(body[:end], "\n")
-				return strings.ReplaceAll(body[:end], `""`, `"`), nil
-			}
-		}
-		// The quote is not closed properly. In TSV it may be plain text, because many programs write TSV without any quoting.
-		mayBeText := s.delimiter == '\t' && s.quoting != QuotingStandard
-		if !mayBeText {
-			within := ""
-			if !s.seesEnd() && closingQuote(body) < 0 {
-				within = fmt.Sprintf(" within %d bytes, the most that a row may take", s.r.limits.rowBytes)
-			}
-			return "", errorAt(s.line, `put the whole cell in quotes, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`,
-				"a cell starts with a quote but does not end with one%s", within)
-		}
+func (u *unquotedRecords) next() (record, error) {
+	from := u.lines.offset
+	text, line, err := u.lines.next()
+	if err != nil {
+		return record{}, err
 	}
-	end := 0
-	for end < len(s.text) && !s.endsCell(s.text[end]) {
-		end++
+	cells := strings.SplitN(text, string(u.delimiter), maxColumns+1)
+	if u.spaced {
+		trimAll(cells)
 	}
-	cell := s.text[:end]
-	s.text = s.text[end:]
-	if s.trim {
-		cell = strings.TrimSpace(cell)
-	}
-	return cell, nil
+	return record{line: line, cells: cells, ended: u.lines.offset-from > int64(len(text))}, nil
 }
 
-func (s *scanner) endsCell(c byte) bool { return c == s.delimiter || c == '\n' }
-
-// closingQuote returns the offset of the first quote that is not doubled, or -1.
-func closingQuote(text string) int {
-	for i := 0; i < len(text); i++ {
-		if text[i] == '"' {
-			if i+1 == len(text) || text[i+1] != '"' {
-				return i
-			}
-			i++
-		}
+func trimAll(cells []string) {
+	for i, cell := range cells {
+		cells[i] = strings.TrimSpace(cell)
 	}
-	return -1
-}
-
-// width counts the cells up to the last one that is not blank.
-func width(cells []string) int {
-	n := len(cells)
-	for n > 0 && strings.TrimSpace(cells[n-1]) == "" {
-		n--
-	}
-	return n
 }

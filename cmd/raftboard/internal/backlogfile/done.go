@@ -11,7 +11,7 @@ import (
 // Condition is one --done-if. It holds for a row whose cell in a column has one of some values.
 type Condition struct {
 	column string
-	values []string // folded like the names of columns; "*" stands for any text
+	values []string // from foldValue; "*" stands for any text
 }
 
 // ParseCondition reads COLUMN=VALUE,VALUE.
@@ -28,14 +28,8 @@ func ParseCondition(text string) (Condition, error) {
 	return c, nil
 }
 
-// foldValue is foldName that also ignores full-width forms and a final period. It keeps a leading minus, because -1 is not 1.
-func foldValue(text string) string {
-	text = strings.TrimSuffix(norm.NFKC.String(text), ".")
-	if rest, negative := strings.CutPrefix(text, "-"); negative {
-		return "-" + foldName(rest)
-	}
-	return foldName(text)
-}
+// foldValue makes texts equal that differ only in letter case, or in how their accents are encoded.
+func foldValue(text string) string { return strings.ToLower(strings.ToUpper(norm.NFC.String(text))) }
 
 // doneTest applies one of Options.DoneIf.
 type doneTest struct {
@@ -50,7 +44,7 @@ func (r *reader) isDone(cells []string) (done bool) {
 	for _, test := range r.doneIf {
 		for cell := range cellsOf(cells, test.cell) {
 			switch {
-			case cell == "", cell == "NaN", cell == "NaT": // an empty cell matches nothing; a data frame writes one as NaN or NaT
+			case cell == "": // an empty cell matches nothing
 			case slices.Contains(test.values, "*") && !meansNothing(cell), slices.Contains(test.values, foldValue(cell)):
 				test.matched, done = true, true
 			case len(test.others) < shown && !slices.Contains(test.others, cell):
@@ -63,7 +57,7 @@ func (r *reader) isDone(cells []string) (done bool) {
 
 // meansNothing recognizes what databases, programs and people write in a cell that has no value.
 func meansNothing(cell string) bool {
-	return slices.Contains([]string{"null", `\n`, "none", "nan", "na", "<na>", "n/a", "#n/a", "-", "false", "[]", "{}"}, strings.ToLower(cell))
+	return slices.Contains([]string{"null", `\n`, "none", "nan", "nat", "na", "<na>", "n/a", "#n/a", "-", "false", "[]", "{}"}, strings.ToLower(cell))
 }
 
 // noteUnmatchedConditions warns of a --done-if that matches no row. It may have a typing error, which would make finished work run again.

@@ -13,8 +13,6 @@ type Error struct {
 	Line int // 0 if the fault concerns the whole file
 	Msg  string
 	Hint string // the next step
-	// Notes tell how the cells of a workbook differ from what its author saw, which may be the cause.
-	Notes []string
 }
 
 func (e *Error) Error() string {

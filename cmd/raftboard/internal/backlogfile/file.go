@@ -43,7 +43,7 @@ func (f *File) Item(i int) (*boardpb.Item, error) { return f.row(int(f.rows[i]))
 
 // Find returns the index of the item with a key and a value, in any JSON spelling of that value. It needs Options.SharedKeys.
 func (f *File) Find(key string, value []byte) (i int, found bool) {
-	row, isRow := f.identities.Find(key + hash([]byte(canonical(string(value)))))
+	row, isRow := f.identities.Find(key + hash([]byte(canonical(value))))
 	i, found = slices.BinarySearch(f.rows, uint32(row))
 	return i, isRow && found
 }

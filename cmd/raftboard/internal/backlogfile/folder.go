@@ -1,13 +1,17 @@
 package backlogfile
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
 
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	"raftboard/cmd/raftboard/render"
@@ -21,20 +25,17 @@ import (
 const partBytes = boardpb.DefaultValueBytes
 
 // Skipped is a file or folder that ReadFolder left out.
-type Skipped struct {
-	Path, Reason string
-	Loss         bool // it may hold text that the user wanted
-}
+type Skipped struct{ Path, Reason string }
 
 // ReadFolder makes an item of each text file below dir, or several of a long one. An item's source is the file's
 // path within dir, which is also the only column.
 func ReadFolder(ctx context.Context, dir string, opts Options) (*File, error) {
 	r := newReader(opts, usualLimits())
 	r.file.Format = "text files"
-	if opts.Format != "" || opts.HeaderLine > 0 {
-		return nil, errorAt(0, "to read the rows of a file, name that file", "--format and --header-line do not apply to a folder")
+	if opts.Format != "" {
+		return nil, errorAt(0, "to read the rows of a file, name that file", "--format does not apply to a folder")
 	}
-	_, badEncoding := r.encodingOf("", survey{}) // without input, this only checks the option --encoding
+	_, badEncoding := encodingOf(nil, opts.Encoding)
 	dir, badPath := filepath.Abs(dir)
 	root, err := filepath.EvalSymlinks(dir)
 	if err := cmp.Or(badEncoding, badPath, err, r.checkOptions(), r.locate(0, []string{"path"}), r.checkColumns(0)); err != nil {
@@ -75,7 +76,7 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	if err != nil && within == "." {
 		return err
 	} else if err != nil {
-		r.skip("unreadable", true)
+		return r.unreadable("make it readable", err)
 	}
 	names, ignored := make([]string, len(entries)), map[string]bool{}
 	for i, entry := range entries {
@@ -95,17 +96,17 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 		err = ctx.Err()
 		switch {
 		case strings.HasPrefix(entry.Name(), "."):
-			r.skip("hidden", false)
+			r.skip("hidden")
 		case ignored[entry.Name()]:
-			r.skip("ignored by Git", false)
+			r.skip("ignored by Git")
 		case entry.Type()&fs.ModeSymlink != 0:
-			r.skip("link", false) // a target inside the folder is read or skipped under its own name
+			r.skip("link") // a target inside the folder is read or skipped under its own name
 		case entry.IsDir():
 			err = r.readDir(ctx, root, name, top)
 		case !entry.Type().IsRegular():
-			r.skip("not a regular file", false)
+			r.skip("not a regular file")
 		default:
-			err = r.addParts(r.textOf(path))
+			err = r.addFile(path)
 		}
 		if err != nil {
 			return err
@@ -114,44 +115,61 @@ func (r *reader) readDir(ctx context.Context, root, within, top string) error {
 	return nil
 }
 
-// skip lists the current path as left out. loss says that it may hold text that the user wanted.
-func (r *reader) skip(reason string, loss bool) {
-	r.file.Skipped = append(r.file.Skipped, Skipped{r.path, reason, loss})
+// skip lists the current path as left out.
+func (r *reader) skip(reason string) {
+	r.file.Skipped = append(r.file.Skipped, Skipped{Path: r.path, Reason: reason})
 }
 
-// textOf decodes a file as Read would. It returns "" for one that it skips.
-func (r *reader) textOf(path string) string {
-	if info, err := os.Stat(path); err == nil && info.Size() > int64(r.limits.rowBytes) {
-		r.skip("larger than "+render.Bytes(uint64(r.limits.rowBytes)), true)
-		return ""
+// unreadable refuses the folder for the current path, which may hold text that the user wants.
+func (r *reader) unreadable(hint string, cause any) error {
+	return errorAt(0, hint+"; to leave it out, list it in a .gitignore", "%s: %v", quote(r.path), cause)
+}
+
+// addFile adds a text file, and skips any other.
+func (r *reader) addFile(path string) error {
+	data, err := readAtMost(path, r.limits.rowBytes+1)
+	if err != nil {
+		return r.unreadable("make it readable", err)
 	}
-	data, unreadable := os.ReadFile(path)
-	one := newReader(Options{}, r.limits)
-	defer one.closeSpools()
-	raw := one.newSpool()
-	raw.Append(data)
-	found := surveyOf(one.windowOn(raw))
 	// --encoding applies only to a file that is not plain UTF-8, because a folder may mix UTF-8 with an older encoding.
-	if found.invalid+found.nul > 0 {
-		one.opts.Encoding = r.opts.Encoding
+	label := r.opts.Encoding
+	if utf8.Valid(data) && !bytes.ContainsRune(data, 0) {
+		label = ""
 	}
-	decoded, err := one.decode(one.windowOn(raw), found)
-	switch text := strings.TrimRight(decoded.slice(decoded.at, decoded.end), " \t\n"); {
-	case cmp.Or(unreadable, one.diskErr) != nil:
-		r.skip("unreadable", true)
-	case strings.ContainsAny(text, "\x00\x01\x02\x03\x04\x05\x06"), strings.HasPrefix(text, "%PDF-"):
-		r.skip("binary", false)
-	case err != nil:
-		r.skip("unknown encoding; name it with --encoding", true)
-	case strings.TrimSpace(text) == "":
-		r.skip("empty", false)
-	default:
-		for _, note := range one.file.Losses {
-			r.noteLoss("%s: %s", quote(r.path), note)
-		}
-		return text
+	if isBinary(data, label) {
+		r.skip("binary")
+		return nil
 	}
-	return ""
+	if len(data) > r.limits.rowBytes {
+		return r.unreadable("split it, or name it in --from to load its lines", "it is larger than "+render.Bytes(uint64(r.limits.rowBytes)))
+	}
+	var decoded strings.Builder
+	if _, err := decode(&decoded, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), label); err != nil {
+		return r.unreadable(encodingHint, err)
+	}
+	text := strings.TrimRight(decoded.String(), " \t\n")
+	if isBlank(text) {
+		r.skip("empty")
+		return nil
+	}
+	return r.addParts(text)
+}
+
+func readAtMost(path string, bytes int) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	return io.ReadAll(io.LimitReader(file, int64(bytes)))
+}
+
+// isBinary tells whether a file has a control character below the bell. Logs do have later ones, such as bells and escapes.
+func isBinary(data []byte, label string) bool {
+	if enc, _ := encodingOf(data[:min(4, len(data))], label); enc != unicode.UTF8 { // ReadFolder has checked the label
+		data, _ = enc.NewDecoder().Bytes(data) // decode reports what is invalid
+	}
+	return bytes.HasPrefix(data, []byte("%PDF-")) || bytes.ContainsAny(data, "\x00\x01\x02\x03\x04\x05\x06")
 }
 
 // addParts adds a text as one item, or as several if it exceeds partBytes. It cuts after a paragraph, a line or a word,

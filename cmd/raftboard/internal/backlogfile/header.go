@@ -1,166 +1,130 @@
 package backlogfile
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"raftboard/internal/system/lazyregexp"
 )
 
-// This file guesses the delimiter and the header line of a table from a sample of its first records.
-// Records above the header are called titles.
+// This file refuses a table whose header may be another line than layout.go has found. A wrong header would lose rows.
 
-const (
-	delimiters = ",;\t|"
-	// sampleRecords is how many records are searched for the header. Options.HeaderLine reaches further.
-	sampleRecords = 100
-	// sampleBytes ends the search earlier if the records are very long.
-	sampleBytes = 16 << 20
-	// maxTitleRecords is how many records may be taken for a title when no column name marks the header.
-	maxTitleRecords = 10
+// Each is a constant. A number may also be an amount, a date or a time. An address is a URL or a mail address.
+var (
+	number  = lazyregexp.New(`^[^\pL\pN]*\pN[^\pL]*([eETZ][^\pL]*)*$`)
+	address = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
 )
 
-// sepLine is a constant: it matches the line with which Excel is told the delimiter.
-var sepLine = lazyregexp.New(`^"?(?i:sep)=([\t!#-~])"?[,;\t ]*\n`)
-
-// record is a row of the sample that is not blank.
-type record struct {
-	line       int
-	cells      []string
-	afterBlank bool
-	rest       scanner // reads what follows the record
+// checkHeader is for a table whose header the user has neither located nor replaced.
+func (r *reader) checkHeader(l layout) error {
+	if err := checkTitlesAreNoRows(l); err != nil || l.named > 0 { // a column that a flag names confirms the header
+		return err
+	}
+	if err := r.checkTitleIsNoHeader(l); err != nil {
+		return err
+	}
+	line, names := l.header.line, l.header.cells
+	for _, name := range names {
+		if kind := kindOfData(name); kind != "" {
+			return errorAt(line, fmt.Sprintf("if the table has no header, name its columns, as in --columns %s; if this line is the header, add --header-line %d",
+				exampleNames(width(names)), line), "the first row may be data and not a header, because it has %s: %s", kind, quote(name))
+		}
+	}
+	// A row of group names has gaps, where the names below it have none. The first column often has no name, because it is an index.
+	if below := l.rows.peek(1); len(below) == 1 && hasGapAbove(names, below[0].cells) {
+		return errorAt(line, fmt.Sprintf("add --header-line %d or --header-line %d; if the table has no header, name its columns with --columns", line, below[0].line),
+			"the file is ambiguous: this line leaves columns without a name, so line %d may be the header", below[0].line)
+	}
+	return nil
 }
 
-// layout is one way to read the start of a table.
-type layout struct {
-	header   record
-	titles   []record // records above the header
-	named    int      // required columns that the header has
-	sampled  int      // records of the sample below the header
-	matching int      // the sampled records that are as wide as the header; 0 if the header has only one column
-	err      error    // the fault that ended the sample
+// kindOfData says why a cell is an unlikely name for a column, or returns "".
+func kindOfData(cell string) string {
+	cell = strings.TrimSpace(cell)
+	switch {
+	case number.MatchString(cell):
+		return "a number"
+	case address.MatchString(cell):
+		return "an address"
+	case isSentence(cell):
+		return "a sentence"
+	}
+	return ""
 }
 
-// score ranks layouts: first by the required columns found, then by having several columns, then by matching records, then by width.
-func (l layout) score() []int {
-	return []int{l.named, min(width(l.header.cells), 2), l.matching, width(l.header.cells)}
+func isSentence(cell string) bool {
+	const mostWords, mostLetters = 4, 60 // of a name
+	words := len(strings.Fields(cell))
+	last, _ := utf8.DecodeLastRuneInString(cell)
+	// One word with a mark is a name, such as "No." or "Done?". A period after two is an abbreviation, as in "Order no.".
+	hasEnd := words > 1 && strings.ContainsRune("?!؟", last) || words > 2 && last == '.'
+	hasEndWithoutSpaces := strings.ContainsRune("。？！।", last)
+	isLong := words > mostWords || utf8.RuneCountInString(cell) > mostLetters
+	return hasEnd || hasEndWithoutSpaces || isLong
 }
 
-// findLayout tries each delimiter and keeps the one that explains the start of the text best.
-func (r *reader) findLayout(text window, format Format) layout {
-	s := scanner{window: text, line: 1, quoting: r.opts.Quoting}
-	candidates := delimiters
-	if format == TSV {
-		candidates = "\t"
-		// A file may be called TSV and have another delimiter. If the user has named columns, those names show which one is right.
-		if len(r.required()) > 0 {
-			candidates += delimiters
-		}
+func exampleNames(columns int) string {
+	names := strings.Split("abcdefgh", "")
+	if columns > len(names) {
+		return "a,b,c,…"
 	}
-	if m := sepLine.FindStringSubmatch(s.view()); m != nil {
-		s.skip(len(m[0]))
-		s.line = 2
-		candidates = m[1]
-	}
-	if r.opts.Delimiter != "" {
-		candidates = r.opts.Delimiter
-	}
-	s.skipTo(r.opts.HeaderLine)
-	var best layout
-	for i := range len(candidates) {
-		s.delimiter = candidates[i]
-		l := r.layoutWith(s)
-		// Unless it finds more of the required columns, a later delimiter is passed over in two cases. A lone column is no evidence
-		// for it. And if most records fit the best header so far, that header must not become a title: the new delimiter
-		// probably occurs only inside the cells.
-		isLoneColumn := width(l.header.cells) < 2
-		demotesHeader := len(l.titles) > len(best.titles) && 2*best.matching > best.sampled
-		findsNoMoreNames := i > 0 && l.named <= best.named
-		if findsNoMoreNames && (isLoneColumn || demotesHeader) {
-			continue
-		}
-		if i == 0 || slices.Compare(l.score(), best.score()) > 0 {
-			best = l
-		}
-	}
-	return best
+	return strings.Join(names[:columns], ",")
 }
 
-func (r *reader) layoutWith(s scanner) layout {
-	sample, err := takeSample(s)
-	l := layout{err: err}
-	if len(sample) == 0 {
-		return l
+// hasGapAbove tells whether a header lacks a name, other than its first, above a row that has nothing but names.
+func hasGapAbove(header, below []string) bool {
+	below = below[:width(below)]
+	if slices.ContainsFunc(below, func(cell string) bool { return kindOfData(cell) != "" }) {
+		return false
 	}
-	titles := 0
-	if r.opts.HeaderLine == 0 {
-		titles = countTitles(sample)
-		// The shape gives only a first guess. A record that has more of the required columns is a better header.
-		most := r.countNamed(sample[titles].cells)
-		for i, rec := range sample {
-			if n := r.countNamed(rec.cells); n > most {
-				titles, most = i, n
-			}
+	for i := 1; i < len(below); i++ {
+		isUnnamed := i >= len(header) || isBlank(header[i])
+		if isUnnamed && !isBlank(below[i]) && countFilled(below) > countFilled(header)+1 {
+			return true
 		}
 	}
-	l.titles, l.header = sample[:titles], sample[titles]
-	l.named = r.countNamed(l.header.cells)
-	columns := width(l.header.cells)
-	for _, rec := range sample[titles+1:] {
-		l.sampled++
-		if columns > 1 && len(rec.cells) >= columns && width(rec.cells) <= len(l.header.cells) {
-			l.matching++
-		}
-	}
-	return l
+	return false
 }
 
-func takeSample(s scanner) ([]record, error) {
-	var sample []record
-	for blank, size := false, int64(0); s.more() && len(sample) < sampleRecords && size < sampleBytes; {
-		line, start := s.line, s.at
-		cells, err := s.next(nil)
-		if err != nil {
-			return sample, err
-		}
-		if width(cells) > 0 {
-			size += s.at - start
-			cells = append(cells, make([]string, max(0, s.columns-len(cells)))...)
-			sample = append(sample, record{line: line, cells: cells, afterBlank: blank, rest: s})
-		}
-		blank = width(cells) == 0
+// checkTitlesAreNoRows refuses to skip a line that fills as many cells as the header does, unless a blank line sets it apart.
+// The supposed header may be a row that happens to have a column's name in it.
+func checkTitlesAreNoRows(l layout) error {
+	if isLoneTitle := len(l.titles) == 1 && countFilled(l.titles[0].cells) == 1; isLoneTitle || l.header.afterBlank {
+		return nil
 	}
-	return sample, nil
+	for _, title := range slices.Backward(l.titles) {
+		if countFilled(title.cells) >= countFilled(l.header.cells) {
+			return errorAt(title.line, fmt.Sprintf("if line %d is the header, add --header-line %[1]d; otherwise name columns that line %d has", l.header.line, l.titles[0].line),
+				"the file is ambiguous: this line looks like a row, but it is above line %d, which looks like the header", l.header.line)
+		}
+		if title.afterBlank {
+			break
+		}
+	}
+	return nil
 }
 
-// countNamed counts the required columns that are among the cells.
-func (r *reader) countNamed(cells []string) (n int) {
-	for _, name := range r.required() {
-		if len(findColumn(cells, name)) > 0 {
-			n++
+// checkTitleIsNoHeader refuses a table that may really have a single column. The supposed title would then be its header, and the
+// supposed delimiter would be text in its cells.
+func (r *reader) checkTitleIsNoHeader(l layout) error {
+	hasSureDelimiter := l.isSheet || r.file.Format == TSV || r.opts.Delimiter != ""
+	isMarkdown := isBlank(l.header.cells[0])
+	if len(l.titles) == 0 || hasSureDelimiter || isMarkdown {
+		return nil
+	}
+	// A title with several cells or with a comma is not taken for the header of a single column.
+	for _, title := range l.titles {
+		if len(title.cells) > 1 || strings.Contains(title.cells[0], ",") {
+			return nil
 		}
 	}
-	return n
-}
-
-// countTitles returns the number of records above the header, which it finds by its shape. Titles are narrower than the table,
-// and either have only one cell each or are followed by a blank line.
-func countTitles(sample []record) (titles int) {
-	widest := 0
-	for i, rec := range sample[:min(len(sample)-1, maxTitleRecords+1)] {
-		columns := width(rec.cells)
-		// rec is the header if the records above it look like titles, and most of those below it are as wide as rec.
-		if columns > widest && (widest == 1 || rec.afterBlank) {
-			below, asWide := sample[i+1:], 0
-			for _, row := range below {
-				if len(row.cells) >= columns {
-					asWide++
-				}
-			}
-			if 2*asWide > len(below) {
-				titles = i
-			}
-		}
-		widest = max(widest, columns)
+	// A comma as the delimiter, or a blank line above the header, shows a real table. But a space after the delimiter suggests prose.
+	if !l.spaced && (l.delimiter == ',' || l.header.afterBlank) {
+		return nil
 	}
-	return titles
+	first := l.titles[0]
+	return errorAt(first.line, fmt.Sprintf("if the file has one column, add --delimiter none; if line %d is the header, add --header-line %[1]d", l.header.line),
+		"the file is ambiguous: %s may be the header of a single column, or a title above a table with %q between its columns", quote(first.cells[0]), l.delimiter)
 }

@@ -13,22 +13,22 @@ import (
 	"testing"
 )
 
-func readThrough(window int, text string, opts Options) (*File, error) {
+func readWithin(rowBytes int, text string, opts Options) (*File, error) {
 	lim := usualLimits()
-	lim.rowBytes, lim.memoryBytes = window, window
+	lim.rowBytes, lim.memoryBytes = rowBytes, rowBytes
 	return read(strings.NewReader(text), opts, lim)
 }
 
-func TestTheSizeOfTheWindowChangesNoItemAndHidesNoFault(t *testing.T) {
+func TestTheLimitOfARowChangesNoItemAndHidesNoFault(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, form := range []struct{ name, head, row, tail, rowsFrom string }{
-		{"a.csv", "\ufeffTitle\r\nid,t\r\n", "%d,\"é\r\n\"\"€\"\r\r\n\ufeff", "\x1a", ""},
-		{"a.tsv", "id\tt\r", "%d\t\"\xe9\" x\r", "", ""},
+		{"a.csv", "\ufeffTitle\r\nid,t\r\n", "%d,\"é\r\n\"\"€\"\r\r\n", "\x1a", ""},
+		{"a.tsv", "id\tt\r", "%d\tx \"é\"\r", "", ""},
 		{"", "", "😀 %d\n\n", "last", ""},
-		{"", "```json\n", "{\"id\":%d,\n\"t\":[NaN,\"]\\\"\"]}\n", "```\n \n", ""},
+		{"", "", "{\"id\":%d,\n\"t\":[1,\"]\\\"\"]}\n", " \n", ""},
 		{"a.json", "[", "%d , ", "0]", ""},
 		{"", "[\n", " {\"id\": %d},\n", "{}\n]\n", ""},
-		{"", `{"n":[1],"A":{"b" : [`, "{\"id\":%d,\"x\":NaN},\n", "7],\"c\":1}}\n{\"a\":{\"b\":[8]}}", "a.b"},
+		{"", `{"n":[1],"A":{"b" : [`, "{\"id\":%d,\"x\":1.0},\n", "7],\"c\":1}}\n{\"a\":{\"b\":[8]}}", "a.b"},
 	} {
 		whole := form.head
 		for i := range 60 {
@@ -42,11 +42,11 @@ func TestTheSizeOfTheWindowChangesNoItemAndHidesNoFault(t *testing.T) {
 				text = text[:at] + []string{"", ",", "]", "}", "\n", "x"}[try%6] + text[at+random.IntN(2):]
 			}
 			want, wantErr := Read(strings.NewReader(text), opts)
-			got, err := readThrough(128+try, text, opts)
+			got, err := readWithin(128+try, text, opts)
 			if try == 0 && (err != nil || got.Len() < 60) {
 				t.Fatalf("%q: %s", text, describe(got, err))
 			}
-			if err != nil && wantErr != nil && form.rowsFrom != "" { // only a large document is refused at the line of its fault
+			if err != nil && wantErr != nil && strings.Contains(err.Error(), " bytes") { // an unclosed quote or bracket makes a long row
 				continue
 			}
 			if got, want := describe(got, err), describe(want, wantErr); got != want {
@@ -56,17 +56,17 @@ func TestTheSizeOfTheWindowChangesNoItemAndHidesNoFault(t *testing.T) {
 	}
 }
 
-func TestARowThatIsLongerThanTheWindowIsRefused(t *testing.T) {
+func TestARowThatIsTooLongIsRefused(t *testing.T) {
 	long := strings.Repeat("1", 200)
 	for _, e := range []example{
 		{text: "a\n" + long, want: "line 2: the row takes more than 128 bytes"},
 		{text: "a,b\n1," + long, opts: Options{Format: CSV}, want: "line 2: the row takes more than 128 bytes"},
-		{text: "a,b\n1,\"" + long + `"`, opts: Options{Format: CSV}, want: "line 2: a cell starts with a quote but does not end with one within 128 bytes"},
+		{text: "a,b\n1,\"\n" + long + `"`, opts: Options{Format: CSV}, want: "line 2: a cell starts with a quote but does not end with one within 128 bytes"},
 		{text: "{}\n" + long, want: "line 2: the JSON value takes more than 128 bytes"},
 		{text: "[{},\n\"" + long + `"]`, want: "line 2: the JSON value takes more than 128 bytes"},
 	} {
 		e.opts.Key = template(t, "c/{@row}")
-		if got := describe(readThrough(128, e.text, e.opts)); !strings.HasPrefix(got, e.want) {
+		if got := describe(readWithin(128, e.text, e.opts)); !strings.HasPrefix(got, e.want) {
 			t.Errorf("%.20q: %s", e.text, got)
 		}
 	}
@@ -121,7 +121,7 @@ func TestTheValuesOfALargeFileStayOutOfMemory(t *testing.T) {
 	for _, text := range []string{gzipped(t, "x\n"+strings.Repeat(long+"\n", 400)),
 		workbook(t, "", headerX+strings.Repeat(`<row><c t="s"><v>2</v></c></row>`+strings.Repeat(" ", 200), 400))} {
 		before := memoryNow().HeapAlloc
-		f, err := readThrough(64<<10, text, Options{Format: CSV, Key: template(t, "c/{@row}")})
+		f, err := readWithin(64<<10, text, Options{Format: CSV, Key: template(t, "c/{@row}")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +162,7 @@ func (f rewrittenFile) Read(into []byte) (int, error) {
 	return n, err
 }
 
-func TestAFileThatChangesGivesTheRowsThatWereCheckedAndANote(t *testing.T) {
+func TestAFileThatChangesIsRefused(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "rows")
 	if err := os.WriteFile(name, []byte("a\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -172,7 +172,7 @@ func TestAFileThatChangesGivesTheRowsThatWereCheckedAndANote(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = file.Close() }()
-	if got := summary(Read(rewrittenFile{file}, Options{Key: template(t, "c/{line}")})); !strings.HasPrefix(got, `1 "a" | the file changed while it was read`) {
+	if got := summary(Read(rewrittenFile{file}, Options{Key: template(t, "c/{line}")})); !strings.HasPrefix(got, `the file changed while it was read`) {
 		t.Error(got)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -30,7 +29,7 @@ func (r *reader) splitNeeds(line int, cell string) ([]string, error) {
 		cell = "[" + cell + "]"
 	}
 	if strings.HasPrefix(cell, "[") && json.Valid([]byte(cell)) {
-		for _, element := range (part{text: cell}).parts() {
+		for _, element := range jsonValue(cell).parts() {
 			id, err := r.neededID(line, element)
 			if err != nil {
 				return nil, err
@@ -56,12 +55,12 @@ func (r *reader) splitNeeds(line int, cell string) ([]string, error) {
 
 // neededID returns the id in one element of a list of needs. In the export of an issue tracker, each element is an object that
 // describes a link. Some types of link, such as "related", block nothing, and for those it returns "".
-func (r *reader) neededID(line int, element part) (string, error) {
-	if element.text[0] != '{' {
-		return render.Raw(element.text).Text(), nil
+func (r *reader) neededID(line int, element jsonValue) (string, error) {
+	if !element.isObject() {
+		return element.text(), nil
 	}
 	looseTypes := []string{"related", "relatesto", "discoveredfrom", "parentchild"}
-	if kind, found := element.find("type"); found && slices.Contains(looseTypes, foldName(render.Raw(kind.text).Text())) {
+	if kind, found := element.find("type"); found && slices.Contains(looseTypes, foldName(kind.text())) {
 		r.looseLinks.add(line)
 		return "", nil
 	}
@@ -72,14 +71,14 @@ func (r *reader) neededID(line int, element part) (string, error) {
 	}
 	for _, name := range names {
 		if id, found := element.find(name); found {
-			return render.Raw(id.text).Text(), nil
+			return id.text(), nil
 		}
 	}
 	// The only field of an object is the id, whatever its name.
-	if _, values := fieldsOf(element, nil); len(values) == 1 {
-		return render.Raw(values[0]).Text(), nil
+	if _, values := element.members(); len(values) == 1 {
+		return values[0].text(), nil
 	}
-	return "", errorAt(line, `list plain ids, or give each object a field "depends_on_id" or "id"`, "no field of the need %s is known to hold an id", quote(element.text))
+	return "", errorAt(line, `list plain ids, or give each object a field "depends_on_id" or "id"`, "no field of the need %s is known to hold an id", quote(string(element)))
 }
 
 // resolveNeeds replaces the ids in the items' needs and after with keys. It runs after the last row,

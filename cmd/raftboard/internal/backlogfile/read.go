@@ -2,7 +2,7 @@ package backlogfile
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -17,14 +17,17 @@ import (
 
 // Options say how to read a file. Only Key is required.
 type Options struct {
-	Name         string  // the file's name, whose extension suggests the format
-	Format       Format  // "" detects it
-	Encoding     string  // a WHATWG label; "" detects it, and a byte order mark overrides it
-	HeaderLine   int     // of a table; 0 detects it
-	Delimiter    string  // of a table: one byte, which is "\n" for a single column; "" detects it
-	Quoting      Quoting // of a table; "" is like QuotingStandard, but refuses a file whose quotes may be ordinary text
-	Sheet        string  // of a workbook; "" takes the only one with data
-	RowsFrom     string  // the path of the array inside a JSON object that holds the rows
+	Name         string    // the file's name, whose extension suggests the format
+	Format       Format    // "" detects it
+	Encoding     string    // a WHATWG label; "" is UTF-8, and a byte order mark overrides it
+	HeaderLine   int       // of a table; 0 finds it
+	Columns      []string  // the names for a table without a header, or in place of those in HeaderLine
+	Delimiter    string    // of a table: one byte, which is "\n" for a single column; "" finds it
+	Quoting      Quoting   // of a table; "" is like QuotingStandard, but refuses a file whose quotes may be ordinary text
+	PadRows      bool      // a row with fewer cells than the header gets empty ones
+	StrayRows    StrayRows // of a table
+	Sheet        string    // of a workbook; "" takes the only one with data
+	RowsFrom     string    // the path of the array inside a JSON object that holds the rows
 	Key          Template
 	PriorityFrom string      // a column
 	NeedsFrom    []string    // columns
@@ -35,9 +38,10 @@ type Options struct {
 	SharedKeys   bool        // rows may have the same key, and one that repeats both a key and its value is left out
 	NoIgnore     bool        // a folder's files are read even if Git ignores them
 
-	FillMerged bool // every cell of a workbook's merged range gets the range's value
-	Links      bool // a cell's hyperlink becomes one more field
-	SkipHidden bool // hidden rows and columns are left out
+	FillMerged bool   // every cell of a workbook's merged range gets the range's value
+	Links      bool   // a cell's hyperlink becomes one more field
+	SkipHidden bool   // hidden rows and columns are left out
+	AsStored   Doubts // the kinds of doubtful cell in a workbook that are read as they are stored
 
 	NoDisk func(cause error) // if set, it is called when a large input must stay in memory because no temporary file can be used
 
@@ -74,9 +78,8 @@ type reader struct {
 
 	onlyCounts bool // this reader only counts the rows, and makes no items
 
-	spools  []*spool.Spool
-	diskErr error // from reading one of the spools
-	record  []byte
+	spools []*spool.Spool
+	record []byte
 
 	names                  []string  // the columns of the current row
 	columns                []*column // every column that the options name; the fields below point into it
@@ -104,9 +107,6 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 		err = r.readRows(raw)
 	}
 	r.closeSpools()
-	if r.diskErr != nil {
-		err = diskError(r.diskErr)
-	}
 	// The reader of workbooks reports a stop as a damaged file, so the real cause replaces that error.
 	if stop := r.opts.Stopped(); stop != nil {
 		err = stop
@@ -118,9 +118,6 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 		err = r.resolveNeeds()
 	}
 	if err != nil {
-		if fault, is := errors.AsType[*Error](err); is && r.sheet != nil {
-			fault.Notes = r.file.Losses
-		}
 		r.file.Close()
 		return nil, err
 	}
@@ -143,35 +140,35 @@ func (r *reader) result() *File {
 }
 
 // readRows chooses the format, and reads the rows in it.
-func (r *reader) readRows(text window) (err error) {
-	r.file.Format = r.opts.Format
-	var found survey
+func (r *reader) readRows(raw *spool.Spool) error {
+	head := headOf(raw)
 	// A workbook is a zip file. An empty file has only its name to go by.
-	if strings.HasPrefix(text.view(), zipMagic) || !text.more() && strings.HasSuffix(r.opts.Name, ".xlsx") {
+	isEmptyWorkbook := len(head) == 0 && strings.HasSuffix(r.opts.Name, ".xlsx")
+	if r.opts.Format == XLSX || bytes.HasPrefix(head, []byte(zipMagic)) || isEmptyWorkbook {
 		r.file.Format = XLSX
-	} else {
-		found = surveyOf(text)
-		if err := refuseBinary(text.view(), found); err != nil {
+		if err := cmp.Or(refuseBinary(head), r.checkOptions()); err != nil {
 			return err
 		}
+		return r.readWorkbook(raw)
 	}
-	if r.file.Format != XLSX {
-		if text, err = r.decode(text, found); err != nil {
-			return err
-		}
-		text = withoutCodeFence(text)
+	text := r.newSpool()
+	lineEnds, err := decode(text, raw.Reader(), r.opts.Encoding)
+	if err != nil {
+		return cmp.Or(refuseBinary(head), err)
 	}
-	if r.file.Format == "" {
-		if r.file.Format, err = r.detectFormat(text); err != nil {
-			return err
-		}
+	raw.Close()
+	if r.file.Format = r.opts.Format; r.file.Format != Lines {
+		err = refuseCodeFence(text)
 	}
-	if err := r.checkOptions(); err != nil {
+	if err == nil && r.file.Format == "" {
+		r.file.Format, err = r.detectFormat(text)
+	}
+	if err := cmp.Or(err, r.checkOptions()); err != nil {
 		return err
 	}
 	// A file with this many lines may have too many rows. Count them first, which is several times faster than making items.
 	// That does not work if the key has a hash, because equal rows then count once, and only their keys show which are equal.
-	if found.lineFeeds+found.loneReturns >= r.limits.rows && r.file.Format != XLSX && !r.opts.Key.hashes() {
+	if lineEnds >= r.limits.rows && !r.opts.Key.hashes() {
 		counter := newReader(r.opts, r.limits)
 		counter.file.Format, counter.onlyCounts = r.file.Format, true
 		// Any other fault is left to the real reading below.
@@ -182,12 +179,14 @@ func (r *reader) readRows(text window) (err error) {
 	return r.parse(text)
 }
 
-func (r *reader) parse(text window) error {
+func (r *reader) parse(text *spool.Spool) error {
 	switch r.file.Format {
-	case XLSX:
-		return r.readWorkbook(text.source)
 	case CSV, TSV:
-		return r.readTable(r.findLayout(text, r.file.Format))
+		l, err := r.findLayout(text, r.file.Format)
+		if err != nil {
+			return err
+		}
+		return r.readTable(l)
 	case JSON, JSONLines:
 		return r.readJSON(text, r.file.Format)
 	case Lines:
@@ -198,26 +197,31 @@ func (r *reader) parse(text window) error {
 
 // checkOptions refuses an option that would have no effect in the file's format.
 func (r *reader) checkOptions() error {
-	format, flag := r.file.Format, ""
-	switch isTable := format == CSV || format == TSV; {
-	case r.opts.Sheet != "" && format != XLSX:
-		flag = "--sheet"
-	case r.opts.FillMerged && format != XLSX:
-		flag = "--fill-merged"
-	case r.opts.Links && format != XLSX:
-		flag = "--links"
-	case r.opts.SkipHidden && format != XLSX:
-		flag = "--skip-hidden"
-	case r.opts.RowsFrom != "" && format != JSON && format != JSONLines:
-		flag = "--rows-from"
-	case r.opts.Delimiter != "" && !isTable:
-		flag = "--delimiter"
-	case r.opts.Quoting != "" && !isTable:
-		flag = "--quoting"
-	default:
-		return nil
+	o := r.opts
+	sheets, texts, tables := []Format{XLSX}, []Format{CSV, TSV}, []Format{CSV, TSV, XLSX}
+	for _, option := range []struct {
+		flag    string
+		isGiven bool
+		formats []Format
+	}{
+		{"--sheet", o.Sheet != "", sheets},
+		{"--fill-merged", o.FillMerged, sheets},
+		{"--links", o.Links, sheets},
+		{"--skip-hidden", o.SkipHidden, sheets},
+		{"--as-stored", o.AsStored != 0, sheets},
+		{"--rows-from", o.RowsFrom != "", []Format{JSON, JSONLines}},
+		{"--delimiter", o.Delimiter != "", texts},
+		{"--quoting", o.Quoting != "", texts},
+		{"--pad-rows", o.PadRows, texts},
+		{"--header-line", o.HeaderLine > 0, tables},
+		{"--columns", o.Columns != nil, tables},
+		{"--stray-rows", o.StrayRows != "", tables},
+	} {
+		if option.isGiven && !slices.Contains(option.formats, r.file.Format) {
+			return errorAt(0, "leave it out, or name another format with --format", "%s does not apply to the format %s", option.flag, r.file.Format)
+		}
 	}
-	return errorAt(0, "leave it out, or name another format with --format", "%s does not apply to the format %s", flag, format)
+	return nil
 }
 
 func newReader(opts Options, lim limits) *reader {
@@ -286,8 +290,8 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	// With SharedKeys, a row is identified by its key together with sum, the hash of its value. Otherwise sum is empty.
 	compared, sum := value, ""
 	if r.opts.SharedKeys {
-		compared = []byte(canonical(string(value)))
-		sum = hash(compared)
+		compared = []byte(canonical(value))
+		sum = hash(compared) + r.path
 	}
 	key, err := r.keyOf(line, compared, cells)
 	if err != nil {

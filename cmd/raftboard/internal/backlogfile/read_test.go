@@ -3,7 +3,6 @@ package backlogfile
 import (
 	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 
@@ -56,9 +54,7 @@ func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
 		"BOM and CRLF":       "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
 		"CR":                 strings.ReplaceAll(plain, "\n", "\r"),
 		"UTF-16":             encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
-		"UTF-16 without BOM": encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)),
 		"UTF-32":             encode(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)),
-		"Latin-1":            encode(charmap.ISO8859_1),
 		"semicolons":         "id;name;n\n007;Zoë;1\nb;x, y;2",
 		"quoted semicolons":  "\"id\";\"name\";\"n\"\n\"007\";Zoë;1\nb;x, y;2",
 		"tabs":               "id\tname\tn\n007\tZoë\t1\nb\tx, y\t2\n",
@@ -69,8 +65,10 @@ func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
 		"title with a comma": "Backlog, March\nid;name;n\n007;Zoë;1\nb;x, y;2",
 		"empty rows":         "\nid,name,n\n\n007,Zoë,1\n,,\n \nb,\"x, y\",2\n\n",
 		"empty columns":      ",id,name,n,\n,007,Zoë,1,\n,b,\"x, y\",2,,\n",
+		"CR twice":           strings.ReplaceAll(plain, "\n", "\r\r\n"),
+		"end mark":           plain + "\x1a",
+		"spaced quotes":      "\"id\", \"name\", \"n\"\n\"007\", \"Zoë\", 1\nb, \"x, y\", 2\n",
 		"spaces":             "id, name, n\n007, Zoë, 1\nb, \"x, y\", 2\n",
-		"joined files":       "\ufeffid,name,n\n007,Zoë,1\n\ufeffid,name,n\nb,\"x, y\",2\n",
 	} {
 		for _, key := range []string{"c/{ID}", "c/{@row}"} {
 			f, err := Read(strings.NewReader(text), Options{Name: "a.csv", Key: template(t, key)})
@@ -95,16 +93,15 @@ func (e example) read(t testing.TB) (*File, error) {
 
 func goodFiles() []example {
 	needs, table := Options{NeedsFrom: []string{"after"}}, Options{Format: CSV}
-	const spans = " | quoted cells span several lines (1, the first in line 2); if each line is a row and quotes are ordinary text, add --quoting none"
 	return []example{
 		{text: "", want: ""},
 		{text: "id,p\na,NaN\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"NaN"}`},
 		{text: "id,p\na,High\nb,No priority\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"High"} p3 | 3 c/b {"id":"b","p":"No priority"}`},
 		{text: "PAR1\n", key: "c/{line}", want: `1 c/PAR1 "PAR1"`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingNone}, want: `2 c/1 {"id":"1","t":"\"a"} | 3 c/2 {"id":"2","t":"b\""}`},
-		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}` + spans},
-		{text: "id\tt\n1\t\"if x:\n\ty\"\n", want: `2 c/1 {"id":"1","t":"if x:\n\ty"}` + spans},
-		{text: "id,t\na,\"Dear Bo\nwell, yes\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"}` + spans},
+		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}`},
+		{text: "id\tt\n1\t\"if x:\n\t\ty\"\n", want: `2 c/1 {"id":"1","t":"if x:\n\t\ty"}`},
+		{text: "id,t\na,\"Dear Bo\nwell, yes\"\nb,\"x, y\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"} | 4 c/b {"id":"b","t":"x, y"}`},
 		{text: "by\nA, B\nC; D\n", key: "c/{@row}", opts: Options{Delimiter: "\n"}, want: `2 c/1 {"by":"A, B"} | 3 c/2 {"by":"C; D"} | line 1 names the columns: "by"`},
 		{text: `{"n":2,"my data":[{"id":1},{"id":2}]}`, key: "c/{@row}",
 			want: `1 c/1 {"n":2,"my data":[{"id":1},{"id":2}]} | the whole file is one row; --rows-from ` + hint.Quote("my data") + ` posts the elements of that array instead (2)`},
@@ -113,15 +110,11 @@ func goodFiles() []example {
 			want: `1 c/44136fa355b3678a1146ad16 {} | rows that equal an earlier one get its key, so they are posted once (1, the first in line 2); {@row} in --key keeps them apart`},
 		{text: `{"meta":{"ID":"a/0","l":[0,"P2"]}}` + "\n" + `{"meta.id":"b"}`, key: "c/{meta.id}", opts: Options{PriorityFrom: "meta.l.1"},
 			want: `1 c/a/0 {"meta":{"ID":"a/0","l":[0,"P2"]}} p2 | 2 c/b {"meta.id":"b"}`},
-		{text: `{"id": 1, "x": [NaN, -Infinity, -1], "t": "NaN \\\" NaN\\"}`, opts: Options{Format: JSONLines},
-			want: `1 c/1 {"id":1,"x":[null,"-Infinity",-1],"t":"NaN \\\" NaN\\"} | the whole file is one row; --rows-from x posts the elements of that array instead (3) | ` +
-				`JSON has only finite numbers, so NaN is stored as null and Infinity as "Infinity" (1, the first in line 1)`},
 		{text: `[{"id":"b","after":[{"issue_id":"b","depends_on_id":"a"},{"task":7},{"id":"e","type":"related"}]}]`, opts: needs,
 			want: `1 c/b {"id":"b","after":[{"issue_id":"b","depends_on_id":"a"},{"task":7},{"id":"e","type":"related"}]} [c/a c/7] | ` +
 				`links of the types related, discovered-from and parent-child block nothing, so they are not needs (1, the first in line 1)`},
 		{text: "a b/c.go\r\n\n007\n", key: "c/{@row}", want: `1 c/1 "a b/c.go" | 3 c/2 "007"`},
 		{text: "[draft] a\n", key: "c/{@row}", want: `1 c/1 "[draft] a"`},
-		{text: "\"a\"\n\"b\"\n", key: "c/{line}", want: `1 c/a "a" | 2 c/b "b"`},
 		{text: "abc\n", key: "c/{line:hash}", want: `1 c/ba7816bf8f01cfea414140de "abc"`},
 		{text: "{ }", key: "c/{@hash}", want: `1 c/44136fa355b3678a1146ad16 {}`},
 		{text: "\xe8\n", key: "c/{@row}", opts: Options{Encoding: "windows-1250"}, want: `1 c/1 "č"`},
@@ -129,17 +122,35 @@ func goodFiles() []example {
 			want: `2 c/12345678901234567890 {"ID":12345678901234567890,"x":1.10} | 4 c/b {"id":"b"}`},
 		{text: "[1]\n[2]\n", key: "c/{@row}", want: `1 c/1 [1] | 2 c/2 [2]`},
 		{text: "Job ID,t\na,\"1\n\"\"2\"\"\"\nb,5\" disk\n", key: "c/{job_id}",
-			want: `2 c/a {"Job ID":"a","t":"1\n\"2\""} | 4 c/b {"Job ID":"b","t":"5\" disk"}` + spans},
-		{text: "id\tt\na\t\"x\" y\n", want: `2 c/a {"id":"a","t":"\"x\" y"}`},
+			want: `2 c/a {"Job ID":"a","t":"1\n\"2\""} | 4 c/b {"Job ID":"b","t":"5\" disk"}`},
 		{text: "id,t\na,1;2;3\nb,1;2;3\nc,1;2;3\n", key: "c/{@row}", opts: table,
 			want: `2 c/1 {"id":"a","t":"1;2;3"} | 3 c/2 {"id":"b","t":"1;2;3"} | 4 c/3 {"id":"c","t":"1;2;3"} | line 1 names the columns: "id, t"`},
-		{text: "```json\n[{\"id\":1}]\n```\n", opts: Options{Name: "a.jsonl"}, want: `2 c/1 {"id":1}`},
 		{text: "a \n", key: "c/{line}", want: `1 c/a "a " | line 1 starts or ends with white space, which stays in the value`},
-		{text: "http://a\nhttp://b\n", key: "c/{@row}", opts: Options{Name: "a.csv"}, want: `2 c/1 {"http://a":"http://b"} | line 1 names the columns: "http://a"` +
-			` | line 1 looks like data, but is taken as the header; add a line of names above it, or give --format lines`},
-		{text: "id\nTotal\n", want: `2 c/Total {"id":"Total"} | line 2 looks like a row of totals, but it becomes an item like any other row`},
 		{text: ",id,x,x\n0,a,1,2\n", want: `2 c/a {"column_1":"0","id":"a","x":"1","x_4":"2"} | column 4 repeats the name "x" and is stored as "x_4"`},
-		{text: "id,x\na\n", want: `2 c/a {"id":"a","x":""} | rows with fewer cells than the header get empty ones (1, the first in line 2)`},
+		{text: "id,x\na\n", opts: Options{PadRows: true}, want: `2 c/a {"id":"a","x":""}`},
+		{text: `"C:\new\table"`, key: "c/{@row}", opts: Options{Format: Lines}, want: `1 c/1 "\"C:\\new\\table\""`},
+		{text: "\"a\"\n\"b\"\n", key: "c/{line}", opts: Options{Format: JSONLines}, want: `1 c/a "a" | 2 c/b "b"`},
+		{text: "[1] A footnote\n\ufeffjoined\n", key: "c/{@row}", want: `1 c/1 "[1] A footnote" | 2 c/2 "joined"`},
+		{text: "[1, 2]", key: "c/{@row}", want: `1 c/1 1 | 1 c/2 2`},
+		{text: "id\tt\na\t\"To be\"\nb\t\"Or not\" he said\n", opts: Options{Quoting: QuotingNone},
+			want: `2 c/a {"id":"a","t":"\"To be\""} | 3 c/b {"id":"b","t":"\"Or not\" he said"}`},
+		{text: "id\tt\na\tHe said \"no\"\n", want: `2 c/a {"id":"a","t":"He said \"no\""}`},
+		{text: "\"id\"\t\"t\"\n\"a\"\t\"To be\"\n", want: `2 c/a {"id":"a","t":"To be"}`},
+		{text: "id,t \na, x \n", want: `2 c/a {"id":"a","t":" x "}`},
+		{text: "id|t\n-|-\n", key: "c/x{id}", opts: table, want: `2 c/x- {"id":"-","t":"-"}`},
+		{text: "id,t\na,\"1\r2\r3\r4\"\n", want: `2 c/a {"id":"a","t":"1\r2\r3\r4"}`},
+		{text: "\ufeffid,t\na,1\n\ufeff\"id\",T\nb,2\nTotal,3\n", opts: Options{StrayRows: StraySkip},
+			want: `2 c/a {"id":"a","t":"1"} | 4 c/b {"id":"b","t":"2"} | --stray-rows skips rows (2, the first in line 3)`},
+		{text: "id,t\nid,t\n", opts: Options{StrayRows: StrayKeep}, want: `2 c/id {"id":"id","t":"t"}`},
+		{text: "What is 2 plus 2?;4\nAnd 3, then?;5\n", key: "c/{a}", opts: Options{Columns: []string{"q", "a"}},
+			want: `1 c/4 {"q":"What is 2 plus 2?","a":"4"} | 2 c/5 {"q":"And 3, then?","a":"5"}`},
+		{text: "Title\nx,y\na,1\n", opts: Options{Columns: []string{"id", "n"}, HeaderLine: 2}, want: `3 c/a {"id":"a","n":"1"}`},
+		{text: "id,2024\na,1\n", want: `2 c/a {"id":"a","2024":"1"}`},
+		{text: "id,2024\na,1\n", key: "c/{@row}", opts: Options{HeaderLine: 1}, want: `2 c/1 {"id":"a","2024":"1"}`},
+		{text: "Order no.,Done?,Q1\na,b,c\n", key: "c/{@row}", opts: table,
+			want: `2 c/1 {"Order no.":"a","Done?":"b","Q1":"c"} | line 1 names the columns: "Order no., Done?, Q1"`},
+		{text: "\xcf\xf0\xe8\xe2\xe5\xf2\n", key: "c/{@row}", opts: Options{Encoding: "windows-1251"}, want: `1 c/1 "Привет"`},
+		{text: "a\x00\n\x00", key: "c/{@row}", opts: Options{Encoding: "utf-16le"}, want: `1 c/1 "a"`},
 		{text: strings.Repeat("title\n", 200) + "id\na\n", opts: Options{HeaderLine: 201}, want: `202 c/a {"id":"a"}`},
 		{text: "id,p\na,0.0\nb,\n", opts: Options{PriorityFrom: "P"}, want: `2 c/a {"id":"a","p":"0.0"} p0 | 3 c/b {"id":"b","p":""}`},
 		{text: "id;after\na;b, x/y,\nb;['q']\n", opts: needs,
@@ -198,8 +209,32 @@ func TestRowsBecomeItems(t *testing.T) {
 }
 
 func badFiles() []example {
-	needs := Options{NeedsFrom: []string{"after"}}
+	needs, table := Options{NeedsFrom: []string{"after"}}, Options{Format: CSV}
 	return []example{
+		{text: "id,t\na,\xcf\xf0\xe8\xe2\xe5\xf2\n", want: "line 2: the text is not valid UTF-8"},
+		{text: strings.Repeat("é\r\n", pieceBytes) + "\xe9", want: "line 65537: the text is not valid UTF-8"},
+		{text: "\xff\xfea\x00\n\x00\x3d\xd8b\x00", want: "line 2: the text is not valid UTF-16LE"},
+		{text: `"C:\new\table"`, key: "c/{@row}", opts: Options{Name: "a.txt"}, want: "the input is ambiguous: it could be JSON Lines"},
+		{text: "[1,2]\n", key: "c/{@row}", opts: Options{Name: "a.jsonl"}, want: "line 1: the file is ambiguous: its only line is an array"},
+		{text: "```\na\n```\n", key: "c/{@row}", want: "line 1: the text is in a Markdown code fence"},
+		{text: "{\"id\":1}\n{\"id\":NaN}", want: "line 2: the text is not valid JSON: it has NaN"},
+		{text: "id\tt\na\t\"To be\"\nb\t\"Or not\" he said\n", want: "line 3: a cell starts with a quote"},
+		{text: "id\tt\na\t\"To be\"\n", want: "line 2: the file is ambiguous: a cell is in quotes that it does not need"},
+		{text: "id,t\na,\"To be\"\nb,He said \"no\"\n", want: "line 2: the file is ambiguous: a cell is in quotes, but line 3"},
+		{text: "id,x\na\n", want: "line 2: the row has 1 of the 2 cells that the header in line 1 has"},
+		{text: "| id | t |\n|--|--|\n| a | x \\| y |\n", want: "line 3: the row has 5 cells"},
+		{text: "id,t\na,1\nid,t\n", want: "line 3: the row repeats the names"},
+		{text: "id,t\na,1\n", opts: Options{Columns: []string{"ID", "t"}}, want: "line 1: the row repeats the names"},
+		{text: "id,t\na,1\nTotal,1\n", want: "line 3: the row looks like totals"},
+		{text: "id,t\n,kg\na,1\n", key: "c/{@row}", opts: table, want: "line 2: the row looks like units"},
+		{text: "What is 2 plus 2?,four\nAnd 3?,five\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has a sentence"},
+		{text: "Title\n\napples,4\npears,5\n", key: "c/{@row}", opts: table, want: "line 3: the first row may be data and not a header, because it has a number"},
+		{text: "http://a\nhttp://b\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has an address"},
+		{text: "Who,,What,\nid,name,n,t\na,b,1,2\n", key: "c/{@row}", opts: table, want: "line 1: the file is ambiguous: this line leaves columns without a name"},
+		{text: "name,t\na,1\nid,2\nb,3\n", want: "line 2: the file is ambiguous: this line looks like a row"},
+		{text: "n;Price, EUR\na;1,5\n", key: "c/{@row}", opts: table, want: "line 1: the file is ambiguous: both ',' and ';'"},
+		{text: "id,t\ra,1\rb,2\n", want: "line 1: the header has a carriage return"},
+		{text: "id\na\n", opts: Options{HeaderLine: 9}, want: "the input ends above line 9"},
 		{text: "id\na\n\na\n", want: "line 4: the key c/a is also the key of line 2"},
 		{text: "id\na b\n", want: `line 2: "c/a b" is not a valid key`},
 		{text: "id,x\n,1\n", want: `line 2: the key needs the column "id"`},
@@ -215,13 +250,13 @@ func badFiles() []example {
 		{text: "a\x00b\x00", want: "line 1: the text has a NUL"},
 		{text: "PK\x03\x04", want: "the workbook is cut off"},
 		{text: "{\"id\":1}\n{\"id\":2\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
-		{text: "{\"id\":1}\n{\"id\":\n{\"id\":3}\n", want: "line 2: the text is not valid JSON: the value that begins here is never closed"},
+		{text: "{\"id\":1}\n{\"id\":\n{\"id\":3}\n", want: "line 2: the text is not valid JSON: it ends inside a value"},
 		{text: "{\"id\":1}\n]\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
 		{text: "[{\"id\":1},\n{\"id\":2}", want: "line 2: the text is not valid JSON"},
-		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the text is not valid JSON"},
+		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the line is not one JSON value"},
 		{text: "1 2\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the line is not one JSON value"},
 
-		{text: "id\ttext\n1\t\"so long\n2\tb\n3\ta pipe of 2\"\n", want: "line 2: the file is ambiguous: a quote opens a cell that ends in line 4"},
+		{text: "id\ttext\n1\t\"so long\n2\tb\n3\ta pipe of 2\"\n", want: "line 2: the file is ambiguous: a quote opens a cell of several lines"},
 		{text: "id,text\n1,\"so long\n2,b\n3,a pipe of 2\"\n", want: "line 2: the file is ambiguous: a quote"},
 		{text: "id\ttext\n1\t\"x\n", opts: Options{Quoting: QuotingStandard}, want: "line 2: a cell starts with a quote"},
 		{text: "authors\nSmith; Jones\nLee; Park\n", key: "c/{@row}", opts: Options{Format: CSV}, want: `line 1: the file is ambiguous: "authors" may be`},
@@ -229,7 +264,7 @@ func badFiles() []example {
 		{text: "tags\na|b\nc|d\n", key: "c/{@row}", opts: Options{Format: CSV}, want: `line 1: the file is ambiguous: "tags" may be`},
 		{text: "id,x,y\na,1,2\nb,1", want: "line 3: the file ends after 2 of the row's 3 cells"},
 		{text: "{\"id\":1}\n{\"id\":\"a", want: "line 2: the text is not valid JSON: it ends inside a value"},
-		{text: "[{\"id\":NaN,\"x\":1},\n]", key: "c/{@row}", want: "line 1: the text is not valid JSON: it has a trailing comma"},
+		{text: "[{\"id\":1},\n]", key: "c/{@row}", want: "line 1: the text is not valid JSON: it has a trailing comma"},
 		{text: "[[1 2]]", key: "c/{@row}", want: "line 1: the text is not valid JSON"},
 		{text: `{"data":{"id":1}}`, opts: Options{RowsFrom: "data"}, want: `line 1: the JSON has no array "data"`},
 		{text: "id\na\n", opts: Options{Sheet: "a"}, want: "--sheet does not apply to the format csv"},
@@ -320,7 +355,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// JSON gives the same values as with encoding/json, unless it has Python's numbers.
+// JSON gives the same values as with encoding/json.
 func FuzzJSONRows(f *testing.F) {
 	for _, text := range []string{`[ {"a\"": [1, "\\"]} , -2e3,"x" ]`, `[1,]`, `[1 2]`, `[]`, `[tru e]`, `[[]]]`} {
 		f.Add(text)
@@ -329,7 +364,7 @@ func FuzzJSONRows(f *testing.F) {
 		var want []json.RawMessage
 		_, _, why := board.CheckJSON([]byte(text))
 		valid := json.Unmarshal([]byte(text), &want) == nil
-		if !strings.HasPrefix(text, "[") || !strings.HasSuffix(text, "]") || strings.ContainsAny(text, "NI\r\n") || !utf8.ValidString(text) || valid && why != "" {
+		if !strings.HasPrefix(text, "[") || !strings.HasSuffix(text, "]") || strings.ContainsAny(text, "\r\n") || !utf8.ValidString(text) || valid && why != "" {
 			return
 		}
 		file, err := Read(strings.NewReader(text), Options{Format: JSON, Key: template(t, "c/{@row}")})
@@ -341,31 +376,6 @@ func FuzzJSONRows(f *testing.F) {
 			if err := json.Compact(&value, row); err != nil || !bytes.Equal(value.Bytes(), itemsOf(file)[i].Value) {
 				t.Fatalf("%s became %s", row, itemsOf(file)[i].Value)
 			}
-		}
-	})
-}
-
-// Cells that encoding/csv wrote are read back unchanged.
-func FuzzCells(f *testing.F) {
-	f.Add("a;b|c", " \"x\"\n,y", uint8(0))
-	f.Add("", "\t", uint8(2))
-	f.Fuzz(func(t *testing.T, x, y string, delimiter uint8) {
-		if !utf8.ValidString(x) || !utf8.ValidString(y) || strings.ContainsAny(x+y, "\x00\r\ufeff") {
-			return
-		}
-		var text bytes.Buffer
-		w := csv.NewWriter(&text)
-		w.Comma = rune(delimiters[int(delimiter)%len(delimiters)])
-		if err := w.WriteAll([][]string{{"x", "id", "y"}, {x, "a", y}}); err != nil {
-			t.Fatal(err)
-		}
-		file, err := Read(&text, Options{Format: CSV, Quoting: QuotingStandard, Key: template(t, "c/{id}")})
-		if err != nil || len(itemsOf(file)) != 1 {
-			t.Fatalf("%v, %v", file, err)
-		}
-		var got struct{ X, Y string }
-		if err := json.Unmarshal(itemsOf(file)[0].Value, &got); err != nil || got.X != x || got.Y != y {
-			t.Fatalf("%s, %v", itemsOf(file)[0].Value, err)
 		}
 	})
 }
@@ -383,12 +393,12 @@ func TestAWordForNoValueIsDoneOnlyIfTheConditionNamesIt(t *testing.T) {
 	}
 }
 
-func TestARowIsDoneHoweverItsStatusWasTyped(t *testing.T) {
-	done, err := ParseCondition("Status = done, wont fix,1")
+func TestDoneIfComparesTextInAnyLetterCase(t *testing.T) {
+	done, err := ParseCondition("Status = done, wont fix,1,1-12,Erledigt für jetzt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for cell, want := range map[string]int{" DONE ": 1, "Done.": 1, "ｄｏｎｅ": 1, "wont_fix": 1, "1": 1, "-1": 0, "not done": 0, "": 0} {
+	for cell, want := range map[string]int{" DONE ": 1, "Wont Fix": 1, "ERLEDIGT FU\u0308R JETZT": 1, "1-12": 1, "11-2": 0, "1.": 0, "1": 1, "-1": 0, "not done": 0, "": 0} {
 		f, err := example{text: "id,status\na," + cell + "\n", opts: Options{DoneIf: []Condition{done}}}.read(t)
 		if err != nil || f.Done.Len() != want || f.Len() != 1-want {
 			t.Errorf("%q: %s", cell, describe(f, err))

@@ -6,132 +6,152 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/system/lazyregexp"
 )
 
-// looksLikeData is a constant: it matches a URL or a mail address, neither of which is a likely name for a column.
-var looksLikeData = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
+// table turns the records below a header into items. A row becomes a JSON object of strings.
+type table struct {
+	r *reader
+	layout
+	names   []string // of the columns, without the spaces around them
+	width   int      // of names, without the blank ones at the end
+	members [][]byte // `"name":` for each column
+	value   []byte
+	strays  tally
+}
 
-// readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
+// readTable reads CSV, TSV or a sheet.
 func (r *reader) readTable(l layout) error {
-	header, s := l.header.cells, l.header.rest
-	// l.err is a fault in the first lines, and l.named is how many of the required columns the header has.
-	if header == nil || l.err != nil && l.named < len(r.required()) {
-		return l.err
+	// A fault in the first lines explains more than a column that is missing because of it.
+	if fault := l.rows.fault(); l.header.cells == nil || fault != nil && l.named < len(r.required()) {
+		return fault
 	}
-	if err := r.checkTitle(l); err != nil {
+	t := &table{r: r, layout: l, names: slices.Clone(l.header.cells), width: width(l.header.cells)}
+	trimAll(t.names)
+	if err := t.readHeader(); err != nil {
 		return err
 	}
-	if len(l.titles) > 0 {
-		r.noteLoss("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
-	}
-	var spanning tally // the cells that span several lines
-	spanning.addSpanning(l.header.line, header)
-	for i, name := range header {
-		header[i] = strings.Clone(strings.TrimSpace(name))
-		s.trim = s.trim || header[i] != name // "id, name" shows that spaces are only layout
-	}
-	if err := r.locate(l.header.line, header); err != nil {
-		return err
-	}
-	if err := r.checkColumns(l.header.line); err != nil {
-		return err
-	}
-	// The user has named neither a column nor the header's line, so nothing confirms that this line is a header at all.
-	if l.named == 0 && r.opts.HeaderLine == 0 {
-		r.note("line %d names the columns: %s", l.header.line, quote(strings.Join(header, ", ")))
-		if slices.ContainsFunc(header, looksLikeData.MatchString) {
-			r.noteLoss("line %d looks like data, but is taken as the header; add a line of names above it, or give --format lines", l.header.line)
-		}
-	}
-	if s.isSheet {
-		r.sheet.begin(l.header.line, header)
-	}
-	lastLabel := "" // the first cell of the last row that became an item
-	members := r.memberNames(header)
-	headerWidth := width(header) // without the empty cells at the end
-	var cells []string
-	var value []byte
-	var short, repeated tally
-	for s.more() {
-		line, rest := s.line, s.view()
-		var err error
-		if cells, err = s.next(cells[:0]); err != nil {
+	t.members = r.memberNames(t.names)
+	// A program that puts the header in quotes also does so with the cells that need it.
+	quotes := quoteEvidence{delimiter: l.delimiter, columns: len(t.names), encloses: r.opts.Quoting != "" || l.header.quotes.around}
+	for isFirst := true; ; isFirst = false {
+		rec, err := l.rows.next()
+		if err = unlessEOF(err); err != nil {
 			return err
+		} else if rec.cells == nil {
+			break
 		}
-		record := rest[:len(rest)-len(s.text)] // the text that s.next has just consumed
-		if s.isSheet {
-			r.sheet.enter(line, cells)
-		} else if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
-			return err
-		}
-		spanning.addSpanning(line, cells)
-		switch filled := width(cells); {
-		case filled == 0:
+		quotes.add(rec)
+		if isFirst && t.isMarkdownRule(rec.cells) {
 			continue
-		case s.delimiter == '|' && line == l.header.line+1 && strings.Trim(strings.Join(cells, ""), "-: ") == "":
-			continue // the rule below the header of a Markdown table
-		case filled > len(header):
-			return errorAt(line, fmt.Sprintf("put quotes around a cell that contains %q, or name the real header with --header-line", s.delimiter),
-				"the row has %d cells, but the header in line %d has %d", filled, l.header.line, len(header))
-		case headerWidth > 1 && slices.Equal(cells[:filled], header[:headerWidth]):
-			repeated.add(line)
-			continue
-		case len(cells) < headerWidth:
-			if !s.isSheet { // short rows are normal in a sheet, which stores no empty cells
-				if short.rows == 0 && !strings.HasSuffix(record, "\n") {
-					return errorAt(line, "copy or export the file again; if the row is complete, add a line break behind it",
-						"the file ends after %d of the row's %d cells, so it may be cut off", len(cells), headerWidth)
-				}
-				short.add(line)
-			}
-			cells = append(cells, make([]string, headerWidth-len(cells))...)
 		}
-		// The key's template and the flags read seen, and the value is made from cells. The two differ only for a sheet's merged cells.
-		seen := cells
-		if s.isSheet {
-			if r.sheet.skipsRow(line) {
-				r.rowNumber++ // a hidden row counts too, so that {@row} does not depend on the sheet's filter
-				continue
-			}
-			cells, seen = r.sheet.fillMerged(line, cells)
-		}
-		value = append(value[:0], '{')
-		for i, cell := range cells[:min(len(cells), len(header))] {
-			isPadding := header[i] == "" && strings.TrimSpace(cell) == ""
-			if isPadding || s.isSheet && r.sheet.skipsCell(line, i, cell) {
-				continue
-			}
-			value = append(render.AppendString(append(value, members[i]...), cell), ',')
-			if s.isSheet {
-				value = r.sheet.appendLink(value, line, i, cell)
-			}
-			if len(value) > r.limits.rowBytes { // a merged cell or a link can repeat a long text in every column
-				return r.rowTooLong(line)
-			}
-		}
-		value = append(value[:max(1, len(value)-1)], '}') // the brace replaces the last comma, if there is one
-		items := r.file.Len()
-		if err := r.add(line, value, seen); err != nil {
+		if err := t.readRow(rec, isFirst); err != nil {
 			return err
 		}
-		if r.file.Len() > items {
-			lastLabel = cells[0]
+	}
+	if t.strays.rows > 0 {
+		r.note("--stray-rows skips rows (%v)", t.strays)
+	}
+	return quotes.check()
+}
+
+func (t *table) readHeader() error {
+	r, line := t.r, t.header.line
+	if !t.isSheet && slices.ContainsFunc(t.names, func(name string) bool { return strings.Contains(name, "\r") }) {
+		return errorAt(line, "save the file again with one kind of line end", "the header has a carriage return, but other lines end with a line feed")
+	}
+	if err := r.locate(line, t.names); err != nil {
+		return err
+	}
+	if err := r.checkColumns(line); err != nil {
+		return err
+	}
+	if r.opts.HeaderLine == 0 && r.opts.Columns == nil {
+		if err := r.checkHeader(t.layout); err != nil {
+			return err
+		}
+		if len(t.titles) > 0 {
+			r.noteLoss("line %d is the header, and the text above it is skipped; --header-line names another line", line)
+		}
+		if t.named == 0 {
+			r.note("line %d names the columns: %s", line, quote(strings.Join(t.names[:t.width], ", ")))
 		}
 	}
-	if slices.Contains([]string{"total", "totals", "grandtotal", "sum"}, strings.TrimSuffix(foldName(lastLabel), ":")) {
-		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Line(r.file.Len()-1))
-	}
-	if !s.isSheet {
-		r.noteSpanning(spanning)
-	}
-	if short.rows > 0 {
-		r.noteLoss("rows with fewer cells than the header get empty ones (%v)", short)
-	}
-	if repeated.rows > 0 {
-		r.noteLoss("rows that repeat the header are skipped (%v)", repeated)
+	if t.isSheet {
+		r.sheet.begin(line, t.names)
 	}
 	return nil
+}
+
+// isMarkdownRule recognizes the line of hyphens below the header of a Markdown table.
+func (t *table) isMarkdownRule(cells []string) bool {
+	isMarkdown := t.delimiter == '|' && (t.spaced || t.names[0] == "" && t.width < len(t.names))
+	return isMarkdown && strings.Trim(strings.Join(cells, ""), "-: ") == ""
+}
+
+func (t *table) readRow(rec record, isFirst bool) error {
+	r := t.r
+	if t.isSheet {
+		r.sheet.enter(rec.line, rec.cells)
+		if r.sheet.skipsRow(rec.line) {
+			r.rowNumber++ // a hidden row counts too, so that {@row} does not depend on the sheet's filter
+			return nil
+		}
+	}
+	if skip, err := t.skipsStray(rec, isFirst); skip || err != nil {
+		return err
+	}
+	if err := t.checkWidth(rec); err != nil {
+		return err
+	}
+	cells := append(rec.cells, make([]string, max(0, t.width-len(rec.cells)))...)
+	// The key's template and the flags read seen, and the value is made from cells. The two differ only for a sheet's merged cells.
+	seen := cells
+	if t.isSheet {
+		cells, seen = r.sheet.fillMerged(rec.line, cells)
+	}
+	value := append(t.value[:0], '{')
+	for i, cell := range cells[:min(len(cells), len(t.names))] {
+		isPadding := t.names[i] == "" && isBlank(cell)
+		if isPadding || t.isSheet && r.sheet.skipsCell(rec.line, i, cell) {
+			continue
+		}
+		value = append(render.AppendString(append(value, t.members[i]...), cell), ',')
+		if t.isSheet {
+			value = r.sheet.appendLink(value, rec.line, i, cell)
+		}
+		if len(value) > r.limits.rowBytes { // a merged cell or a link can repeat a long text in every column
+			return r.rowTooLong(rec.line)
+		}
+	}
+	t.value = append(value[:max(1, len(value)-1)], '}') // the brace replaces the last comma, if there is one
+	return r.add(rec.line, t.value, seen)
+}
+
+// checkWidth refuses a row whose cells cannot be matched with the columns. Blank cells at the end of a long row do no harm.
+func (t *table) checkWidth(rec record) error {
+	has := fmt.Sprintf("the header in line %d has", t.header.line)
+	if t.r.opts.Columns != nil {
+		has = "--columns names"
+	}
+	isLong := len(rec.cells) > len(t.names) && width(rec.cells) > t.width
+	isShort := len(rec.cells) < t.width && !t.isSheet // a sheet stores no empty cells
+	switch {
+	case isLong && t.isSheet:
+		return errorAt(rec.line, "give --columns a name for each column", "the row has %d cells, but %s %d", len(rec.cells), has, len(t.names))
+	case isLong:
+		return errorAt(rec.line, fmt.Sprintf("put quotes around a cell that contains %q, or correct --delimiter or --header-line", t.delimiter),
+			"the row has %d cells, but %s %d", len(rec.cells), has, len(t.names))
+	case !isShort, t.r.opts.PadRows:
+		return nil
+	case !rec.ended:
+		return errorAt(rec.line, "copy or export the file again; if the row is complete, add --pad-rows",
+			"the file ends after %d of the row's %d cells, so it may be cut off", len(rec.cells), t.width)
+	case strings.Contains(rec.written, "\n"):
+		return errorAt(rec.line, "if quotes are ordinary text in this file, add --quoting none; if the row lacks only its last cells, add --pad-rows",
+			"a quote opens a cell of several lines, and then the row has %d of %d cells", len(rec.cells), t.width)
+	}
+	return errorAt(rec.line, "complete or remove the row; if it lacks only its last cells, --pad-rows makes those empty",
+		"the row has %d of the %d cells that %s", len(rec.cells), t.width, has)
 }
 
 // memberNames returns `"name":` for each column. A JSON object needs distinct names, so a column
@@ -156,30 +176,4 @@ func (r *reader) memberNames(header []string) [][]byte {
 		members[i] = append(render.AppendString(nil, name), ':')
 	}
 	return members
-}
-
-// readLines reads plain lines. A line becomes a JSON string.
-func (r *reader) readLines(text window) error {
-	if err := r.locate(1, []string{lineColumn}); err != nil {
-		return err
-	}
-	number, padded := 0, false
-	for line, whole := range text.lines() {
-		number++
-		if !whole {
-			return r.rowTooLong(number)
-		}
-		if strings.TrimSpace(line) == "" {
-			continue
-		}
-		// The white space is kept, because the line may be the name of a file that has it.
-		if !padded && line != strings.TrimSpace(line) {
-			padded = true
-			r.note("line %d starts or ends with white space, which stays in the value", number)
-		}
-		if err := r.add(number, render.AppendString(nil, line), []string{line}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

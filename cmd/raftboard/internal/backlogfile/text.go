@@ -1,13 +1,13 @@
 package backlogfile
 
 import (
+	"bufio"
+	"bytes"
 	"io"
-	"iter"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 
@@ -17,166 +17,131 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
-	encodingHint  = "save the file as UTF-8, or name its encoding, as in --encoding windows-1250"
-	splitHint     = "split the file and post the parts one after the other, prerequisites first"
+	encodingHint  = "save the file as UTF-8, or name its encoding, as in --encoding windows-1252 (Western Europe), windows-1251 (Cyrillic) or shift_jis"
+	pieceBytes    = 64 << 10
 )
 
-// pieces yields the text in parts. It never cuts inside a character, inside a line break, or between a line break and a byte order mark.
-func (w window) pieces() iter.Seq[string] {
-	const slack = 16 // how many bytes a piece may grow by in order to end at a safe place
-	// isBadCut tells whether a piece must not end with the byte last, when rest follows.
-	isBadCut := func(last byte, rest string) bool {
-		inLineBreak := last == '\r' && strings.Contains(rest[:min(3, len(rest))], "\n")
-		beforeMark := (last == '\r' || last == '\n') && strings.HasPrefix(rest, byteOrderMark)
-		return !utf8.RuneStart(rest[0]) || inLineBreak || beforeMark
-	}
-	return func(yield func(string) bool) {
-		for size := w.r.limits.rowBytes / 64; w.more(); {
-			text := w.slice(w.at, w.at+int64(size+slack))
-			n := min(size, len(text))
-			for n < len(text) && isBadCut(text[n-1], text[n:]) {
-				n++
-			}
-			w.skip(n)
-			if !yield(text[:n]) {
-				return
-			}
-		}
-	}
-}
-
-// survey is what must be known of a whole text before its first row can be read.
-type survey struct {
-	invalid, replaced, nul int  // the first line that has invalid UTF-8, U+FFFD or a NUL, respectively; 0 if there is none
-	multiByte              bool // it has a valid character of several bytes
-	lineFeeds, loneReturns int
-	untidy                 bool // it has a carriage return, or a byte order mark behind a line break
-}
-
-func surveyOf(text window) (s survey) {
-	for piece := range text.pieces() {
-		// noteFirst sets *line to the line of an offset in this piece, unless it is set already. The offset -1 means no find.
-		noteFirst := func(line *int, offset int) {
-			if *line == 0 && offset >= 0 {
-				*line = s.lineFeeds + lineAt(piece, offset)
-			}
-		}
-		noteFirst(&s.invalid, firstInvalid(piece))
-		noteFirst(&s.replaced, strings.Index(piece, "\ufffd"))
-		noteFirst(&s.nul, strings.IndexByte(piece, 0))
-		s.untidy = s.untidy || strings.Contains(piece, "\r") || strings.Contains(piece, "\n"+byteOrderMark)
-		s.lineFeeds += strings.Count(piece, "\n")
-		s.loneReturns += strings.Count(withoutCRLF(piece), "\r")
-	}
-	if s.invalid > 0 { // the search is slow, and matters only then
-		for piece := range text.pieces() {
-			s.multiByte = s.multiByte || strings.ContainsFunc(piece, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError })
-		}
-	}
-	return s
-}
-
-func withoutCRLF(text string) string {
-	text = strings.ReplaceAll(text, "\r\r\n", "\n") // CRLF written through a Windows text stream
-	return strings.ReplaceAll(text, "\r\n", "\n")
-}
-
-// decode returns the input as UTF-8 whose lines end with "\n".
-func (r *reader) decode(text window, found survey) (window, error) {
-	enc, err := r.encodingOf(text.view(), found)
-	if err != nil {
-		return text, err
-	}
-	badLine := found.invalid
-	if enc != unicode.UTF8 {
-		decoded := r.newSpool()
-		if _, err := io.Copy(decoded, enc.NewDecoder().Reader(text.source.Reader())); err != nil {
-			return text, err
-		}
-		text.source.Close()
-		text = r.windowOn(decoded)
-		found = surveyOf(text)
-		badLine = found.replaced // the decoders replace what they cannot read
-	}
-	if badLine > 0 {
-		return text, errorAt(badLine, "give a PDF or a picture to --attach; for a text, "+encodingHint, "the text is not valid %v", enc)
-	}
-	if found.nul > 0 {
-		advice := hint.Local.Choose(`if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`,
-			`pipe in its parts: (Get-Content FILE -Raw -Encoding UTF8) -split "\0"`)
-		return text, errorAt(found.nul, advice, "the text has a NUL byte")
-	}
-	if found.untidy {
-		tidy := r.newSpool()
-		for piece := range text.pieces() {
-			piece = withoutCRLF(piece)
-			if found.loneReturns > found.lineFeeds { // the file ends its lines with "\r" alone
-				piece = strings.ReplaceAll(piece, "\r", "\n")
-			}
-			// Files that were joined with cat have byte order marks in the middle.
-			tidy.Append([]byte(strings.ReplaceAll(piece, "\n"+byteOrderMark, "\n")))
-		}
-		text.source.Close()
-		text = r.windowOn(tidy)
-	}
-	for strings.HasPrefix(text.view(), byteOrderMark) {
-		text.skip(len(byteOrderMark))
-	}
-	text.trimEnd(func(c rune) bool { return c == '\x1a' || c == '\r' }) // DOS ends a file with 0x1a
-	return text, nil
-}
-
-// withoutCodeFence removes a Markdown fence around the whole text, as models write it. The lines
-// keep their numbers.
-func withoutCodeFence(text window) window {
-	const fence = "```"
-	body := text
-	body.trimEnd(func(c rune) bool { return c == ' ' || c == '\n' })
-	if strings.HasPrefix(body.view(), fence) && strings.HasSuffix(body.tail(), "\n"+fence) {
-		body.end -= int64(len(fence))
-		if start := strings.IndexByte(body.view(), '\n'); start >= 0 && body.at+int64(start)+1 < body.end {
-			body.skip(start)
-			return body
-		}
-	}
-	return text
-}
-
-// encodingOf chooses the encoding from the options, from raw, which is the start of the input, and from the survey of all of it.
-func (r *reader) encodingOf(raw string, found survey) (encoding.Encoding, error) {
-	// UTF-16 without a byte order mark shows in the high bytes of the first two characters, which are zero for ASCII.
-	hasHighBytesAt := func(i int) bool { return len(raw) >= 4 && raw[i] == 0 && raw[i+2] == 0 }
-	switch marked := userfile.MarkedEncoding(raw); {
-	case marked != nil:
+// encodingOf returns the encoding that a byte order mark at the start of head names, or else the label, or else UTF-8.
+func encodingOf(head []byte, label string) (encoding.Encoding, error) {
+	if marked := userfile.MarkedEncoding(string(head)); marked != nil {
 		return marked, nil
-	case r.opts.Encoding != "":
-		enc, err := htmlindex.Get(strings.Replace(strings.ToLower(r.opts.Encoding), "latin-", "latin", 1))
-		if err != nil {
-			return nil, errorAt(0, encodingHint, "the encoding %q is unknown", r.opts.Encoding)
-		}
-		return enc, nil
-	case hasHighBytesAt(1) && strings.Contains(raw, "\n\x00"):
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), nil
-	case hasHighBytesAt(0) && strings.Contains(raw, "\x00\n"):
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), nil
 	}
-	// A file with valid multi-byte characters beside invalid bytes is damaged UTF-8, not Latin-1.
-	if found.invalid == 0 || found.multiByte {
+	if label == "" {
 		return unicode.UTF8, nil
 	}
-	r.noteLoss("line %d is not UTF-8, so the file is read as Windows-1252 (Latin-1); --encoding names another encoding", found.invalid)
-	return charmap.Windows1252, nil
+	enc, err := htmlindex.Get(strings.Replace(strings.ToLower(label), "latin-", "latin", 1))
+	if err != nil {
+		return nil, errorAt(0, encodingHint, "the encoding %q is unknown", label)
+	}
+	return enc, nil
 }
 
-// firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
-func firstInvalid(text string) int {
-	if utf8.ValidString(text) { // much faster than the search
-		return -1
+// decode writes a text as UTF-8 whose lines end with "\n", and counts those line ends. It refuses what it cannot convert exactly.
+func decode(out io.Writer, raw *io.SectionReader, label string) (lineEnds int, _ error) {
+	enc, err := encodingOf(headOf(raw), label)
+	if err != nil {
+		return 0, err
 	}
-	for at, c := range text {
-		if c == utf8.RuneError && !strings.HasPrefix(text[at:], "\ufffd") {
-			return at
+	endsLinesWithCR := !hasLineFeed(raw) // as old Macs do
+	var source io.Reader = raw
+	if enc != unicode.UTF8 { // its decoder would hide invalid bytes
+		source = enc.NewDecoder().Reader(raw)
+	}
+	in := buffered(source, raw.Size()+1)
+	var tidy []byte
+	for first, last := true, false; !last; first = false {
+		var piece []byte
+		if piece, last, err = nextPiece(in); err != nil {
+			return 0, diskError(err)
+		}
+		if first {
+			piece = bytes.TrimLeft(piece, byteOrderMark)
+		}
+		if last {
+			piece = bytes.TrimRight(piece, "\r\x1a") // DOS ends a file with 0x1a
+		}
+		if endsLinesWithCR {
+			piece = bytes.ReplaceAll(piece, []byte("\r"), []byte("\n"))
+		} else if bytes.ContainsRune(piece, '\r') {
+			tidy = appendWithoutCRLF(tidy[:0], piece)
+			piece = tidy
+		}
+		if err := checkPiece(piece, enc, lineEnds); err != nil {
+			return 0, err
+		}
+		lineEnds += bytes.Count(piece, []byte("\n"))
+		if _, err := out.Write(piece); err != nil {
+			return 0, err
 		}
 	}
-	return -1
+	return lineEnds, nil
+}
+
+// buffered gives a short input a short buffer, because a folder may have many.
+func buffered(in io.Reader, size int64) *bufio.Reader {
+	return bufio.NewReaderSize(in, int(min(max(size, 512), pieceBytes)))
+}
+
+// nextPiece cuts neither inside a character nor inside a line end. The piece is valid until the next call.
+func nextPiece(in *bufio.Reader) (piece []byte, last bool, err error) {
+	piece, err = in.Peek(in.Size())
+	if err == io.EOF {
+		return piece, true, nil
+	} else if err != nil {
+		return nil, false, err
+	}
+	end := len(piece) - 1
+	for end > len(piece)/2 && (!utf8.RuneStart(piece[end]) || piece[end-1] == '\r') {
+		end--
+	}
+	_, err = in.Discard(end)
+	return piece[:end], false, err
+}
+
+// appendWithoutCRLF drops all carriage returns before a line feed. There are two if a program wrote CR LF to a Windows text stream.
+func appendWithoutCRLF(out, text []byte) []byte {
+	for line := range bytes.Lines(text) {
+		if body, ended := bytes.CutSuffix(line, []byte("\n")); ended {
+			out = append(append(out, bytes.TrimRight(body, "\r")...), '\n')
+		} else {
+			out = append(out, line...)
+		}
+	}
+	return out
+}
+
+// checkPiece refuses what was no text in its encoding.
+func checkPiece(piece []byte, enc encoding.Encoding, linesAbove int) error {
+	at := -1
+	if enc != unicode.UTF8 {
+		at = bytes.IndexRune(piece, utf8.RuneError) // the decoders put this character for what they cannot read
+	} else if !utf8.Valid(piece) {
+		at, _, _ = encoding.UTF8Validator.Transform(make([]byte, len(piece)), piece, true)
+	}
+	if at >= 0 {
+		return errorAt(linesAbove+lineAt(string(piece), at), encodingHint+"; give a PDF or a picture to --attach", "the text is not valid %v", enc)
+	}
+	if at := bytes.IndexByte(piece, 0); at >= 0 {
+		advice := hint.Local.Choose(`if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`,
+			`pipe in its parts: (Get-Content FILE -Raw -Encoding UTF8) -split "\0"`)
+		return errorAt(linesAbove+lineAt(string(piece), at), "for UTF-16 without a byte order mark, add --encoding utf-16le; "+advice, "the text has a NUL byte")
+	}
+	return nil
+}
+
+// headOf returns enough of an input to tell its kind. If the disk fails, a later read reports that.
+func headOf(raw io.ReaderAt) []byte {
+	head := make([]byte, 4<<10)
+	n, _ := raw.ReadAt(head, 0)
+	return head[:n]
+}
+
+func hasLineFeed(raw io.ReaderAt) bool {
+	piece := make([]byte, 4<<10)
+	for at := int64(0); ; at += int64(len(piece)) {
+		n, err := raw.ReadAt(piece, at)
+		if found := bytes.ContainsRune(piece[:n], '\n'); found || err != nil {
+			return found
+		}
+	}
 }

@@ -1,9 +1,8 @@
 package backlogfile
 
 import (
-	"bufio"
+	"bytes"
 	"compress/gzip"
-	"errors"
 	"io"
 	"io/fs"
 	"strings"
@@ -20,6 +19,7 @@ const (
 	// below it, and a file that repeats one byte reaches 1,000.
 	maxExpansion = 500
 
+	splitHint   = "split the file and post the parts one after the other, prerequisites first"
 	damagedHint = "copy or export the file again; nothing was posted"
 )
 
@@ -31,37 +31,37 @@ func (r *reader) newSpool() *spool.Spool {
 }
 
 // readBytes returns the whole input, unpacked if it is gzip.
-func (r *reader) readBytes(in io.Reader) (window, error) {
+func (r *reader) readBytes(in io.Reader) (*spool.Spool, error) {
 	raw, err := r.copyInput(in)
 	if err != nil {
-		return window{}, err
+		return nil, err
 	}
 	name, namedGzip := strings.CutSuffix(strings.ToLower(r.opts.Name), ".gz")
 	r.opts.Name = name
-	if start := raw.slice(0, int64(len(gzipMagic))); start == gzipMagic || namedGzip && len(start) < len(gzipMagic) {
-		return r.gunzip(raw.source)
+	if head := string(headOf(raw)); strings.HasPrefix(head, gzipMagic) || namedGzip && len(head) < len(gzipMagic) {
+		return r.gunzip(raw)
 	}
 	return raw, nil
 }
 
 // copyInput copies the input to a spool. Nothing else reads the input itself, so what is posted is what was checked.
-func (r *reader) copyInput(in io.Reader) (window, error) {
+func (r *reader) copyInput(in io.Reader) (*spool.Spool, error) {
 	tooLarge := errorAt(0, splitHint, "the input is larger than %d bytes", r.limits.fileBytes)
 	size, modified := fileVersion(in)
 	if size > r.limits.fileBytes {
-		return window{}, tooLarge
+		return nil, tooLarge
 	}
 	raw := r.newSpool()
 	if _, err := io.Copy(raw, io.LimitReader(in, r.limits.fileBytes+1)); err != nil {
-		return window{}, err
+		return nil, err
 	}
 	if raw.Size() > r.limits.fileBytes {
-		return window{}, tooLarge
+		return nil, tooLarge
 	}
 	if sizeNow, modifiedNow := fileVersion(in); sizeNow != size || modifiedNow != modified {
-		r.noteLoss("the file changed while it was read, so rows may be missing or out of date; run the command again once the file is complete")
+		return nil, errorAt(0, "run the command again once the file is complete; nothing was posted", "the file changed while it was read")
 	}
-	return r.windowOn(raw), nil
+	return raw, nil
 }
 
 // fileVersion returns zeros unless the input is a regular file.
@@ -74,46 +74,18 @@ func fileVersion(in io.Reader) (size, modified int64) {
 	return 0, 0
 }
 
-// gunzip unpacks a gzip file, which consists of one or more compressed streams, called members. It takes them one at a time, because
-// compress/gzip would mistake the padding after a member for a damaged member.
-func (r *reader) gunzip(packed *spool.Spool) (window, error) {
+func (r *reader) gunzip(packed *spool.Spool) (*spool.Spool, error) {
 	defer packed.Close()
-	in, text := bufio.NewReader(packed.Reader()), r.newSpool()
-	for member, buffer := new(gzip.Reader), make([]byte, 32<<10); ; {
-		err := member.Reset(in)
-		if err == nil {
-			member.Multistream(false)
-			_, err = io.CopyBuffer(text, io.LimitReader(member, r.mostUnpacked(packed.Size())+1-text.Size()), buffer)
-		}
-		switch {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return window{}, errorAt(0, damagedHint, "the gzip file is cut off")
-		case err != nil:
-			return window{}, errorAt(0, damagedHint, "the gzip file is damaged: %v", err)
-		}
-		if err := r.checkUnpacked(text.Size(), packed.Size(), "if you trust the file, unpack it with gunzip first"); err != nil {
-			return window{}, err
-		}
-		switch next, err := skipPadding(in); {
-		case err == io.EOF:
-			return r.windowOn(text), nil
-		case err != nil:
-			return window{}, err
-		case next != gzipMagic[0]:
-			return window{}, errorAt(0, "if rows were appended to the file, unpack all of it with gzip -cdf first; otherwise "+damagedHint,
-				"the gzip file is damaged: other data follows its compressed part")
-		}
+	text := r.newSpool()
+	in, err := gzip.NewReader(packed.Reader())
+	if err == nil {
+		_, err = io.Copy(text, io.LimitReader(in, r.mostUnpacked(packed.Size())+1))
 	}
-}
-
-// skipPadding skips the zeros with which dd and tar fill a block, and the line break that a script adds.
-func skipPadding(in *bufio.Reader) (next byte, err error) {
-	for next == 0 || next == '\r' || next == '\n' {
-		if next, err = in.ReadByte(); err != nil {
-			return 0, err
-		}
+	if err != nil {
+		return nil, errorAt(0, "if rows or padding were appended to the file, unpack it with gzip -cdf first; otherwise "+damagedHint,
+			"the gzip file is cut off or damaged: %v", err)
 	}
-	return next, in.UnreadByte()
+	return text, r.checkUnpacked(text.Size(), packed.Size(), "if you trust the file, unpack it with gunzip first")
 }
 
 func (r *reader) mostUnpacked(packed int64) int64 {
@@ -132,8 +104,8 @@ func (r *reader) checkUnpacked(size, packed int64, hint string) error {
 	return errorAt(0, hint, "the input unpacks to more than %d times its size", maxExpansion)
 }
 
-// refuseBinary names a known format that is not text, and says how to convert it.
-func refuseBinary(raw string, found survey) error {
+// refuseBinary names the format of an input that could not be read, if it is a known one, and says how to convert it.
+func refuseBinary(head []byte) error {
 	const convert = "convert it to JSON Lines first, for example with "
 	for _, kind := range []struct {
 		offset            int
@@ -150,8 +122,7 @@ func refuseBinary(raw string, found survey) error {
 		{0, gzipMagic, "compressed with gzip twice", "unpack it with gunzip first"},
 		{257, "ustar", "a tar archive", "unpack it, and post the file in it"},
 	} {
-		// Some of these magic strings are words, with which a text may start too. So the input must also have NUL or invalid bytes.
-		if strings.HasPrefix(raw[min(kind.offset, len(raw)):], kind.magic) && (found.nul > 0 || found.invalid > 0) {
+		if bytes.HasPrefix(head[min(kind.offset, len(head)):], []byte(kind.magic)) {
 			return errorAt(0, kind.hint, "the input is %s, which this command does not read", kind.name)
 		}
 	}

@@ -25,8 +25,7 @@ func (r *reader) readWorkbook(raw *spool.Spool) error {
 	case s == nil || err != nil:
 		return err
 	}
-	s.skipTo(r.opts.HeaderLine)
-	err = r.readTable(r.layoutWith(*s))
+	err = r.readSheet(s)
 	// A doubtful cell comes first, because it may be why the table is at fault: a formula without a result leaves a key empty.
 	return cmp.Or(r.sheet.refusal(), err)
 }
@@ -36,7 +35,7 @@ func damagedWorkbook(cause any) error {
 }
 
 // unpackSheet returns the rows of the chosen sheet, or nil if no sheet has data.
-func (r *reader) unpackSheet(raw *spool.Spool) (_ *scanner, err error) {
+func (r *reader) unpackSheet(raw *spool.Spool) (_ *sheetRecords, err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // the library trusts the indexes in a file
 			err = damagedWorkbook(cause)
@@ -80,8 +79,8 @@ func (r *reader) unpackSheet(raw *spool.Spool) (_ *scanner, err error) {
 	return rows, err
 }
 
-// sheetRows writes the cells of a sheet to a spool as CSV.
-func (r *reader) sheetRows(book *excelize.File, survey *sheetSurvey, packedBytes int64) (*scanner, error) {
+// sheetRows writes the cells of a sheet to a spool.
+func (r *reader) sheetRows(book *excelize.File, survey *sheetSurvey, packedBytes int64) (*sheetRecords, error) {
 	if err := r.checkUnpacked(survey.bytes, packedBytes, saveAsCSVHint); err != nil {
 		return nil, err
 	}
@@ -105,7 +104,7 @@ func (r *reader) sheetRows(book *excelize.File, survey *sheetSurvey, packedBytes
 	}
 	defer func() { _ = shown.Close() }()
 	const bytesPerCell = 16
-	text, columns := r.newSpool(), 0
+	rows := &sheetRecords{rows: r.newSpool()}
 	for line, size := 1, int64(0); stored.Next() && shown.Next(); line++ {
 		row, err := stored.Columns(excelize.Options{RawCellValue: true})
 		formatted, formatErr := shown.Columns()
@@ -122,23 +121,11 @@ func (r *reader) sheetRows(book *excelize.File, survey *sheetSurvey, packedBytes
 		if err := r.checkUnpacked(size, packedBytes, saveAsCSVHint); err != nil {
 			return nil, err
 		}
-		r.record = appendRecord(r.record[:0], row)
-		columns = max(columns, min(width(row), maxColumns))
-		text.Append(r.record)
-	}
-	return &scanner{window: r.windowOn(text), line: 1, delimiter: ',', isSheet: true, columns: columns}, stored.Error()
-}
-
-func appendRecord(record []byte, cells []string) []byte {
-	for i, cell := range cells {
-		if i > 0 {
-			record = append(record, ',')
-		}
-		if cell != "" {
-			record = append(append(append(record, '"'), strings.ReplaceAll(cell, `"`, `""`)...), '"')
+		if line >= r.opts.HeaderLine {
+			rows.add(line, row)
 		}
 	}
-	return append(record, '\n')
+	return rows, stored.Error()
 }
 
 // chooseSheet surveys the sheet that --sheet names, or else the only visible sheet with data. It returns nil if no sheet has data.

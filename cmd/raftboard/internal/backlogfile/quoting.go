@@ -1,0 +1,102 @@
+package backlogfile
+
+import (
+	"cmp"
+	"strings"
+	"unicode"
+)
+
+// Quoting says what a quote at the start of a cell means. It is the same for the whole file.
+type Quoting string
+
+// The ways of quoting.
+const (
+	QuotingStandard Quoting = "standard" // it opens a quoted cell, as in RFC 4180
+	QuotingNone     Quoting = "none"     // it is text
+)
+
+const quoteHint = `put the whole cell in quotes, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`
+
+// quoteUse says where a record has quotes.
+type quoteUse struct {
+	around  bool // a cell is in quotes
+	doubled bool // such a cell has a quote of its own
+	bare    bool // a cell that is not in quotes has one
+}
+
+// checkQuotes refuses a record unless its cells, written again, give its text. So an unclosed quote cannot swallow the rows below it.
+func (rec *record) checkQuotes(d dialect) error {
+	rest := rec.written
+	for i, cell := range rec.cells {
+		if d.spaced {
+			rest = strings.TrimLeftFunc(rest, unicode.IsSpace)
+		}
+		written, hasQuote := cell, strings.Contains(cell, `"`)
+		if strings.HasPrefix(rest, `"`) {
+			written = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
+			rec.quotes.around = true
+			rec.quotes.doubled = rec.quotes.doubled || hasQuote
+		} else {
+			rec.quotes.bare = rec.quotes.bare || hasQuote
+			if d.spaced {
+				rec.cells[i] = strings.TrimSpace(cell)
+			}
+		}
+		if !strings.HasPrefix(rest, written) {
+			line := rec.line - 1 + lineAt(rec.written, len(rec.written)-len(rest))
+			return errorAt(line, quoteHint, "a cell starts with a quote but does not end with one")
+		}
+		rest = rest[min(len(written)+1, len(rest)):]
+	}
+	return nil
+}
+
+// quoteEvidence finds out whether the quotes of a file may be ordinary text. Many programs write TSV, and some CSV, without any quoting.
+// A cell of theirs that begins and ends with a quote would lose both, or run on into the rows below.
+type quoteEvidence struct {
+	delimiter byte
+	columns   int
+
+	encloses               bool // the file makes sense only if quotes enclose cells
+	around, bare, spanning int  // the first line of each kind, or 0
+}
+
+func (e *quoteEvidence) add(rec record) {
+	if rec.quotes.bare {
+		e.bare = cmp.Or(e.bare, rec.line)
+	}
+	if !rec.quotes.around || e.encloses {
+		return
+	}
+	e.around = cmp.Or(e.around, rec.line)
+	if strings.Contains(rec.written, "\n") {
+		e.spanning = cmp.Or(e.spanning, rec.line)
+	}
+	e.encloses = rec.quotes.doubled || !e.linesAreRows(rec.written)
+}
+
+// linesAreRows tells whether each line of a record has as many cells as the header, if quotes are text.
+func (e *quoteEvidence) linesAreRows(written string) bool {
+	for line := range strings.SplitSeq(written, "\n") {
+		if strings.TrimSpace(line) != "" && strings.Count(line, string(e.delimiter)) != e.columns-1 {
+			return false
+		}
+	}
+	return true
+}
+
+// check refuses a file that is a table in both readings, unless it is plain CSV, whose writers may put any cell in quotes.
+func (e *quoteEvidence) check() error {
+	const hint = "if quotes are ordinary text in this file, add --quoting none; if they enclose cells, add --quoting standard"
+	switch {
+	case e.encloses || e.around == 0:
+		return nil
+	case e.spanning > 0:
+		return errorAt(e.spanning, hint, "the file is ambiguous: a quote opens a cell of several lines, but those lines look like rows")
+	case e.bare > 0:
+		return errorAt(e.around, hint, "the file is ambiguous: a cell is in quotes, but line %d has a quote as ordinary text", e.bare)
+	case e.delimiter == '\t':
+		return errorAt(e.around, hint, "the file is ambiguous: a cell is in quotes that it does not need, so they may be part of its text")
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package backlogfile
+
+import (
+	"slices"
+	"strings"
+)
+
+// StrayRows says what becomes of a row that may be no data: a repeated header, a row of units or a row of totals.
+// Without it, such a row is refused.
+type StrayRows string
+
+// The choices.
+const (
+	StraySkip StrayRows = "skip"
+	StrayKeep StrayRows = "keep"
+)
+
+// skipsStray tells whether a row is to be left out as no data.
+func (t *table) skipsStray(rec record, isFirst bool) (bool, error) {
+	if t.r.opts.StrayRows == StrayKeep {
+		return false, nil
+	}
+	var looks string
+	switch below := t.rows.peek(1); {
+	case t.repeatsHeader(rec.cells):
+		looks = "repeats the names of the columns"
+	case isFirst && len(below) == 1 && isUnitsAbove(rec.cells, below[0].cells):
+		looks = "looks like units"
+	case !isFirst && len(below) == 0 && isTotals(rec.cells):
+		looks = "looks like totals"
+	default:
+		return false, nil
+	}
+	if t.r.opts.StrayRows == StraySkip {
+		t.strays.add(rec.line)
+		return true, nil
+	}
+	return false, errorAt(rec.line, "to leave out such rows, add --stray-rows skip; if they are data, add --stray-rows keep", "the row %s", looks)
+}
+
+func (t *table) repeatsHeader(cells []string) bool {
+	return slices.EqualFunc(cells[:width(cells)], t.names[:t.width], func(cell, name string) bool {
+		// In files that were joined with cat, each header may have a byte order mark, behind which a quote is text.
+		if rest, marked := strings.CutPrefix(cell, byteOrderMark); marked {
+			cell = strings.Trim(rest, `"`)
+		}
+		return strings.EqualFold(strings.TrimSpace(cell), name)
+	})
+}
+
+// isUnitsAbove tells whether a row has text only above numbers, and leaves blank some cell that the row below it fills.
+func isUnitsAbove(cells, below []string) bool {
+	for i, cell := range cells {
+		isUnit := i < len(below) && number.MatchString(below[i]) && !number.MatchString(cell)
+		if !isBlank(cell) && !isUnit {
+			return false
+		}
+	}
+	return countFilled(cells) < countFilled(below)
+}
+
+// isTotals tells whether a row has a label such as "Total", and otherwise only numbers.
+func isTotals(cells []string) bool {
+	filled := slices.DeleteFunc(slices.Clone(cells), isBlank)
+	hasLabel := slices.Contains([]string{"total", "totals", "grandtotal"}, strings.TrimSuffix(foldName(filled[0]), ":"))
+	return hasLabel && len(filled) > 1 && !slices.ContainsFunc(filled[1:], func(cell string) bool { return !number.MatchString(cell) })
+}
