@@ -15,6 +15,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"raftboard/cmd/raftboard/render"
 )
 
 // awkward is what readers have taken for syntax, for a header or for a row that is no data.
@@ -199,6 +201,16 @@ func FuzzCells(f *testing.F) {
 		names, rows := []string{"x", "y"}, [][]string{{a, b}, {c, d}}
 		_ = checkTable(t, w.write(t, append([][]string{names}, rows...)), Options{Name: "a.csv"}, names, rows)
 	})
+}
+
+func TestAStringIsSpelledAsInEarlierReleases(t *testing.T) {
+	t.Parallel()
+	for c := range rune(0x3000) {
+		text := "é" + string(c)
+		if got, want := appendString(nil, text), render.AppendString(nil, text); !bytes.Equal(got, want) {
+			t.Errorf("%U: got %s, want %s", c, got, want)
+		}
+	}
 }
 
 // A text is decoded in pieces, which must not show.

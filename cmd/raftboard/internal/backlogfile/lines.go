@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/cmd/raftboard/render"
 )
 
 // place is the start of a line.
@@ -56,6 +55,7 @@ func (r *reader) readLines(text *spool.Spool) error {
 	if err := r.locate(1, []string{lineColumn}); err != nil {
 		return err
 	}
+	var value []byte
 	for lines, padded := r.linesOf(text, place{line: 1}), false; ; {
 		line, number, err := lines.next()
 		if err != nil {
@@ -70,7 +70,8 @@ func (r *reader) readLines(text *spool.Spool) error {
 			padded = true
 			r.note("line %d starts or ends with white space, which stays in the value", number)
 		}
-		if err := r.add(number, render.AppendString(nil, line), []string{line}); err != nil {
+		value = appendString(value[:0], line)
+		if err := r.add(number, value, []string{line}); err != nil {
 			return err
 		}
 	}

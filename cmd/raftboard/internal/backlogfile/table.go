@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"raftboard/cmd/raftboard/render"
 )
 
 // table turns the records below a header into items. A row becomes a JSON object of strings.
@@ -115,7 +113,7 @@ func (t *table) readRow(rec record, isFirst bool) error {
 		if isPadding || t.isSheet && r.sheet.skipsCell(rec.line, i, cell) {
 			continue
 		}
-		value = append(render.AppendString(append(value, t.members[i]...), cell), ',')
+		value = append(appendString(append(value, t.members[i]...), cell), ',')
 		if t.isSheet {
 			value = r.sheet.appendLink(value, rec.line, i, cell)
 		}
@@ -173,7 +171,7 @@ func (r *reader) memberNames(header []string) [][]byte {
 		if header[i] != "" && name != header[i] {
 			r.note("column %d repeats the name %s and is stored as %s", i+1, quote(header[i]), quote(name))
 		}
-		members[i] = append(render.AppendString(nil, name), ':')
+		members[i] = append(appendString(nil, name), ':')
 	}
 	return members
 }

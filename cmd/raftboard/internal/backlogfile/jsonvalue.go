@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/format/jsonscan"
 )
@@ -118,4 +120,14 @@ func canonical(value []byte) string {
 		}
 	}
 	return text
+}
+
+// appendString appends text as a JSON string. Keys are made from the hash of that spelling, so it must never change.
+func appendString(out []byte, text string) []byte {
+	quoted, err := jsontext.AppendQuote(out, text)
+	// That library is faster, but spells these two characters and invalid bytes in another way.
+	if err != nil || strings.Contains(text, "\u2028") || strings.Contains(text, "\u2029") {
+		return render.AppendString(out, text)
+	}
+	return quoted
 }
