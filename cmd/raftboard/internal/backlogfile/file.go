@@ -43,10 +43,13 @@ func (f *File) Item(i int) (*boardpb.Item, error) { return f.row(int(f.rows[i]))
 
 // Find returns the index of the item with a key and a value, in any JSON spelling of that value. It needs Options.SharedKeys.
 func (f *File) Find(key string, value []byte) (i int, found bool) {
-	row, isRow := f.identities.Find(key + hash([]byte(canonical(value))))
+	row, isRow := f.identities.Find(Identity(key, value))
 	i, found = slices.BinarySearch(f.rows, uint32(row))
 	return i, isRow && found
 }
+
+// Identity is equal for two values under one key if they are the same in any JSON spelling.
+func Identity(key string, value []byte) string { return key + hash([]byte(canonical(value))) }
 
 // Close frees the items.
 func (f *File) Close() { f.records.Close() }

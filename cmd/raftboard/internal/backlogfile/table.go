@@ -110,12 +110,12 @@ func (t *table) readRow(rec record, isFirst bool) error {
 	value := append(t.value[:0], '{')
 	for i, cell := range cells[:min(len(cells), len(t.names))] {
 		isPadding := t.names[i] == "" && isBlank(cell)
-		if isPadding || t.isSheet && r.sheet.skipsCell(rec.line, i, cell) {
+		if isPadding || t.isSheet && r.sheet.skipsColumn(i) {
 			continue
 		}
 		value = append(appendString(append(value, t.members[i]...), cell), ',')
 		if t.isSheet {
-			value = r.sheet.appendLink(value, rec.line, i, cell)
+			value = r.sheet.appendLink(value, rec.line, i)
 		}
 		if len(value) > r.limits.rowBytes { // a merged cell or a link can repeat a long text in every column
 			return r.rowTooLong(rec.line)

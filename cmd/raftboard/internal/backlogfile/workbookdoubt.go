@@ -123,7 +123,7 @@ func (s *sheetLayout) doubtsThatMatter(line, position int) Doubts {
 	switch {
 	case line < s.r.opts.HeaderLine, line > s.headerLine && s.skipsRow(line):
 		return 0
-	case s.skipsCell(line, position, "") && !slices.ContainsFunc(s.r.columns, isRead):
+	case s.skipsColumn(position) && !slices.ContainsFunc(s.r.columns, isRead):
 		return 0
 	// A title is not posted, but one that lacks a result may be the real header. A row may count as done because of a wrong result.
 	case line < s.headerLine, s.r.file.isDoneLine(line):

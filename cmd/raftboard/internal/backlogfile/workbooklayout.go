@@ -132,12 +132,12 @@ func (s *sheetLayout) fillMerged(line int, cells []string) (stored, seen []strin
 	return stored, seen
 }
 
-func (s *sheetLayout) skipsCell(_, column int, _ string) bool {
+func (s *sheetLayout) skipsColumn(column int) bool {
 	return s.hiddenColumns[column] && s.r.opts.SkipHidden
 }
 
 // appendLink appends the address of a cell's hyperlink to a row's JSON value, as a member of its own, if --links is given.
-func (s *sheetLayout) appendLink(value []byte, line, column int, _ string) []byte {
+func (s *sheetLayout) appendLink(value []byte, line, column int) []byte {
 	link := s.links.at(line, column)
 	if !s.r.opts.Links || link == nil || link.text == "" {
 		return value
