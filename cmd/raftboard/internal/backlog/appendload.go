@@ -231,10 +231,11 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	// A source goes on with ":LINE" after the name of a file, and with "/FILE" after that of a folder.
 	fromThisInput := sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard
 	found := l.find(e, invalidated)
-	if l.folder != nil && (found || !invalidated) {
-		l.folder.note(e, ref, found)
+	if l.folder != nil {
+		l.folder.note(e, ref, found, invalidated, l.notes)
 	}
-	if !found && !invalidated && fromThisInput {
+	isEdited := l.notes != nil && l.notes.isEdited(withoutLine(strings.TrimPrefix(rest, "/")), e)
+	if isGone := !found || isEdited; isGone && !invalidated && fromThisInput {
 		l.outdated = append(l.outdated, ref)
 	}
 }

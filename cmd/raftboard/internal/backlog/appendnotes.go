@@ -1,10 +1,10 @@
 package backlog
 
 import (
-	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/backlogfile"
+	boardpb "raftboard/fsm/pb"
 )
 
 // notes tells which files of a folder the board has. The text alone cannot tell, because two files may have the same text, and a search
@@ -18,6 +18,7 @@ type notes struct {
 // sameText is the files that have one text under one key, and the entries of the board that have it too.
 type sameText struct {
 	files   []noteFile
+	paths   map[string]bool // of the files
 	entries []noteEntry
 }
 
@@ -40,8 +41,9 @@ func newNotes(file *backlogfile.File) (*notes, error) {
 		}
 		id := backlogfile.Identity(item.Key, item.Value)
 		if n.byText[id] == nil {
-			n.byText[id] = &sameText{}
+			n.byText[id] = &sameText{paths: map[string]bool{}}
 		}
+		n.byText[id].paths[item.Source] = true
 		n.byText[id].files = append(n.byText[id].files, noteFile{row, item.Source})
 		n.paths[item.Source] = true
 	}
@@ -66,20 +68,29 @@ func (l *load) matchNotes() {
 	if l.notes == nil {
 		return
 	}
+	inOthers := map[string][]int{} // by the name of another folder, the rows that it has under the same path
 	for _, same := range l.notes.unseen {
-		l.matchText(same)
+		l.matchText(same, inOthers)
 		same.entries = nil
 	}
 	l.notes.unseen = nil
+	for folder, rows := range inOthers {
+		// Two folders may share a note, such as a README.md that says "Deprecated". One that has most notes is this one, copied or renamed.
+		// The name is empty if the notes were loaded from a folder inside this one.
+		if isCopy := len(rows) > 1 && 2*len(rows) > l.file.Len(); isCopy || folder == "" {
+			for _, row := range rows {
+				l.markExisting(row, false)
+			}
+		}
+	}
 }
 
-func (l *load) matchText(same *sameText) {
+func (l *load) matchText(same *sameText, inOthers map[string][]int) {
 	bySource, byPath := map[string]int{}, map[string]int{}
 	for _, f := range same.files {
 		bySource[withoutLine(l.source(f.path, l.file.Line(f.row)))], byPath[f.path] = f.row, f.row
 	}
-	var elsewhere []string // the sources of the entries that were loaded under another name than this folder's
-	renamed, invalidated := 0, false
+	renamed, invalidated := false, false
 	for _, e := range same.entries {
 		source := withoutLine(e.source)
 		path, ofThisFolder := strings.CutPrefix(source, strings.TrimSuffix(l.common.Source, "/")+"/")
@@ -88,28 +99,29 @@ func (l *load) matchText(same *sameText) {
 			l.markExisting(row, e.invalidated)
 		case e.invalidated:
 		case !ofThisFolder:
-			elsewhere = append(elsewhere, source)
+			for more := true; more; _, path, more = strings.Cut(path, "/") {
+				if row, found := byPath[path]; found {
+					folder := strings.TrimSuffix(source, path)
+					inOthers[folder] = append(inOthers[folder], row)
+				}
+			}
 		case !l.notes.paths[path]:
-			renamed++
+			renamed = len(same.files) == 1 // among several files with this text, nothing tells which is the renamed one
 		}
 		invalidated = invalidated || e.invalidated
 	}
-	// The folder may have been loaded from a copy, or as a part of its parent. The source then ends with the file's path.
-	for _, path := range elsewhere {
-		for more := true; more; _, path, more = strings.Cut(path, "/") {
-			if row, found := byPath[path]; found && !l.onBoard[row] {
-				l.markExisting(row, false)
-				break
-			}
+	// A text that was found to be wrong does not come back under another name.
+	for _, f := range same.files {
+		if !l.onBoard[f.row] && (renamed || invalidated) {
+			l.markExisting(f.row, !renamed)
 		}
 	}
-	lacking := slices.DeleteFunc(slices.Clone(same.files), func(f noteFile) bool { return l.onBoard[f.row] })
-	for i, f := range lacking {
-		// A text that was found to be wrong does not come back under another name.
-		if i < renamed || invalidated {
-			l.markExisting(f.row, i >= renamed)
-		}
-	}
+}
+
+// isEdited tells whether the folder has a file at a path, but with another text than an entry.
+func (n *notes) isEdited(path string, e *boardpb.Entry) bool {
+	same := n.byText[backlogfile.Identity(e.Key, e.Value)]
+	return n.paths[path] && (same == nil || !same.paths[path])
 }
 
 // withoutLine returns the FILE of a source FILE:LINE.

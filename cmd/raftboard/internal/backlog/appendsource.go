@@ -69,14 +69,15 @@ func isWithin(path, dir string) bool {
 }
 
 // note records an entry of the board under each name with which its source begins. inFolder says that the folder still
-// has the entry's text.
-func (s *folderSource) note(e *boardpb.Entry, ref string, inFolder bool) {
+// has the entry's text, though perhaps only in another file.
+func (s *folderSource) note(e *boardpb.Entry, ref string, inFolder, invalidated bool, files *notes) {
 	for _, name := range s.names {
 		place, under := strings.CutPrefix(e.Source, name.text+"/")
 		switch {
-		case under && inFolder:
+		case !under:
+		case inFolder && !files.isEdited(withoutLine(place), e):
 			name.unchanged = true
-		case under:
+		case !invalidated:
 			name.lacking = append(name.lacking, ref)
 			name.foreign = name.foreign || !s.editedSince(place, e.WallMs)
 		}

@@ -12,12 +12,14 @@ import (
 // dialect is one way to split a text into cells.
 type dialect struct {
 	delimiter byte // '\n' for a single column
-	spaced    bool // the spaces around cells are layout, as in "id, name" or a Markdown table
+	spaced    bool // the spaces around cells are layout, as in "id, name"
+	unquoted  bool // a quote is like any other character
+	markdown  bool // a line of hyphens follows the header, and \| is a | inside a cell
 }
 
 // recordsOf returns the records of a text from some line on.
 func (r *reader) recordsOf(text *spool.Spool, from place, d dialect) records {
-	if r.opts.Quoting == QuotingNone {
+	if d.unquoted {
 		return &unquotedRecords{r.linesOf(text, from), d}
 	}
 	limiter := r.limitRows(text, from.offset)
@@ -84,11 +86,18 @@ func (u *unquotedRecords) next() (record, error) {
 	if err != nil {
 		return record{}, err
 	}
+	ended := u.lines.offset-from > int64(len(text))
+	if u.markdown {
+		text = strings.ReplaceAll(text, `\|`, "\x00") // no text has a NUL
+	}
 	cells := strings.SplitN(text, string(u.delimiter), maxColumns+1)
+	for i := 0; u.markdown && i < len(cells); i++ {
+		cells[i] = strings.ReplaceAll(cells[i], "\x00", "|")
+	}
 	if u.spaced {
 		trimAll(cells)
 	}
-	return record{line: line, cells: cells, ended: u.lines.offset-from > int64(len(text))}, nil
+	return record{line: line, cells: cells, ended: ended}, nil
 }
 
 func trimAll(cells []string) {

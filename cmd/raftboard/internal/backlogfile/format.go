@@ -58,13 +58,17 @@ func (r *reader) detectFormat(text *spool.Spool) (Format, error) {
 	case strings.HasPrefix(head, "sep="), hasTableFlag, slices.ContainsFunc(r.required(), isNamedColumn):
 		return CSV, nil
 	case strings.HasPrefix(head, `"`) && r.linesAreJSON(text):
-		return "", errorAt(0, "if the quotes and backslashes are part of the text, add --format lines; if each line is a JSON string, add --format jsonl",
+		return "", errorAt(1, "if the quotes and backslashes are part of the text, add --format lines; if each line is a JSON string, add --format jsonl",
 			"the input is ambiguous: it could be JSON Lines, or plain lines in quotes")
 	}
+	// A table must not become lines because it has a stray quote or a ragged row.
 	for _, delimiter := range []byte(delimiters) {
-		if r.textLayout(text, place{line: 1}, delimiter).isRegular() {
-			return "", errorAt(0, "say which it is with --format csv or --format lines",
-				"the input could be a table with %q between its columns, or plain lines", delimiter)
+		for _, quoting := range []Quoting{"", QuotingNone} {
+			l := r.textLayout(text, place{line: 1}, delimiter, quoting)
+			if nearlyAllFit := l.matching > 0 && 10*l.matching >= 9*l.sampled; nearlyAllFit && l.rows.fault() == nil {
+				return "", errorAt(l.header.line, "say which it is with --format csv or --format lines",
+					"the input could be a table with %q between its columns, or plain lines", delimiter)
+			}
 		}
 	}
 	return Lines, nil

@@ -1,6 +1,7 @@
 package backlogfile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,10 +12,12 @@ import (
 
 // This file refuses a table whose header may be another line than layout.go has found. A wrong header would lose rows.
 
-// Each is a constant. A number may also be an amount, a date or a time. An address is a URL or a mail address.
+// Each is a constant. A number may also be an amount, a date or a time. An address is a URL, a mail address or the name of a file.
+// An id is a UUID or a hash.
 var (
 	number  = lazyregexp.New(`^[^\pL\pN]*\pN[^\pL]*([eETZ][^\pL]*)*$`)
-	address = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
+	address = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$|/.*\.\pL{2,4}$|(?i)\.(jpe?g|png|pdf|txt|md|wav|mp[34])$`)
+	longID  = lazyregexp.New(`^[[:xdigit:]-]{24,}$`)
 )
 
 // checkHeader is for a table whose header the user has neither located nor replaced.
@@ -22,14 +25,18 @@ func (r *reader) checkHeader(l layout) error {
 	if err := checkTitlesAreNoRows(l); err != nil || l.named > 0 { // a column that a flag names confirms the header
 		return err
 	}
-	if err := r.checkTitleIsNoHeader(l); err != nil {
+	if err := cmp.Or(r.checkTitleIsNoHeader(l), checkTitlesAreSetApart(l)); err != nil {
 		return err
 	}
 	line, names := l.header.line, l.header.cells
-	for _, name := range names {
-		if kind := kindOfData(name); kind != "" {
-			return errorAt(line, fmt.Sprintf("if the table has no header, name its columns, as in --columns %s; if this line is the header, add --header-line %d",
-				exampleNames(width(names)), line), "the first row may be data and not a header, because it has %s: %s", kind, quote(name))
+	for column, name := range names {
+		if kind := cmp.Or(kindOfData(name), recursBelow(l, column)); kind != "" {
+			ifHeader := fmt.Sprintf("if this line is the header, add --header-line %d", line)
+			if len(l.titles) > 0 {
+				ifHeader = fmt.Sprintf("otherwise name its header, as in --header-line %d or --header-line %d", l.titles[0].line, line)
+			}
+			return errorAt(line, fmt.Sprintf("if the table has no header, name its columns, as in --columns %s; %s", exampleNames(width(names)), ifHeader),
+				"the first row may be data and not a header, because it has %s: %s", kind, quote(name))
 		}
 	}
 	// A row of group names has gaps, where the names below it have none. The first column often has no name, because it is an index.
@@ -48,8 +55,22 @@ func kindOfData(cell string) string {
 		return "a number"
 	case address.MatchString(cell):
 		return "an address"
+	case longID.MatchString(cell):
+		return "an id"
 	case isSentence(cell):
 		return "a sentence"
+	}
+	return ""
+}
+
+// recursBelow is like kindOfData for a name that is also a value of its column, as a label or a status is.
+func recursBelow(l layout, column int) string {
+	name := l.header.cells[column]
+	for _, rec := range l.rows.ahead {
+		hasName := column < len(rec.cells) && rec.cells[column] == name && !isBlank(name)
+		if hasName && !repeatsNames(rec.cells, l.header.cells) {
+			return fmt.Sprintf("the same cell as line %d", rec.line)
+		}
 	}
 	return ""
 }
@@ -76,16 +97,31 @@ func exampleNames(columns int) string {
 // hasGapAbove tells whether a header lacks a name, other than its first, above a row that has nothing but names.
 func hasGapAbove(header, below []string) bool {
 	below = below[:width(below)]
-	if slices.ContainsFunc(below, func(cell string) bool { return kindOfData(cell) != "" }) {
+	hasData := slices.ContainsFunc(below, func(cell string) bool { return kindOfData(cell) != "" })
+	if hasData || countFilled(below) <= countFilled(header)+1 {
 		return false
 	}
 	for i := 1; i < len(below); i++ {
-		isUnnamed := i >= len(header) || isBlank(header[i])
-		if isUnnamed && !isBlank(below[i]) && countFilled(below) > countFilled(header)+1 {
+		if isUnnamed := i >= len(header) || isBlank(header[i]); isUnnamed && !isBlank(below[i]) {
 			return true
 		}
 	}
 	return false
+}
+
+// checkTitlesAreSetApart refuses to skip lines that may be rows with empty cells. A title is one line that asks nothing, or a
+// blank line follows it, or its lines are comments.
+func checkTitlesAreSetApart(l layout) error {
+	areComments := !slices.ContainsFunc(l.titles, func(title record) bool { return !strings.HasPrefix(title.cells[0], "#") })
+	if areComments || l.header.afterBlank {
+		return nil
+	}
+	first := l.titles[0]
+	if len(l.titles) == 1 && !strings.ContainsAny(first.cells[0], "?？") {
+		return nil
+	}
+	return errorAt(first.line, fmt.Sprintf("name the header, as in --header-line %d or --header-line %d; if the table has none, name its columns with --columns", first.line, l.header.line),
+		"the file is ambiguous: the lines above line %d may be a title, or a part of the table", l.header.line)
 }
 
 // checkTitlesAreNoRows refuses to skip a line that fills as many cells as the header does, unless a blank line sets it apart.
@@ -110,13 +146,12 @@ func checkTitlesAreNoRows(l layout) error {
 // supposed delimiter would be text in its cells.
 func (r *reader) checkTitleIsNoHeader(l layout) error {
 	hasSureDelimiter := l.isSheet || r.file.Format == TSV || r.opts.Delimiter != ""
-	isMarkdown := isBlank(l.header.cells[0])
-	if len(l.titles) == 0 || hasSureDelimiter || isMarkdown {
+	if len(l.titles) == 0 || hasSureDelimiter || l.markdown {
 		return nil
 	}
-	// A title with several cells or with a comma is not taken for the header of a single column.
+	// A title with several cells or with a comma outside quotes is not taken for the header of a single column.
 	for _, title := range l.titles {
-		if len(title.cells) > 1 || strings.Contains(title.cells[0], ",") {
+		if len(title.cells) > 1 || strings.Contains(title.cells[0], ",") && !title.quotes.around {
 			return nil
 		}
 	}

@@ -83,9 +83,10 @@ func (j *jsonText) readSequence(s *jsonStream) error {
 		if err := j.readDocument(s); err != nil {
 			return unlessEOF(err)
 		}
-		// Objects may follow each other in a line, as some logs have them. Other values may not, because 007 would be three rows.
+		// Objects and arrays may follow each other in a line, as some logs have them. Other values may not, because 007 would be three rows.
 		lastLine := j.lineOf(s.end())
-		if kind, start := s.peek(); kind != 0 && kind != '{' && j.lineOf(start) == lastLine {
+		kind, start := s.peek()
+		if isBare := kind != 0 && kind != '{' && kind != '['; isBare && j.lineOf(start) == lastLine {
 			return errorAt(lastLine, jsonHint, "the line is not one JSON value")
 		}
 	}

@@ -87,10 +87,10 @@ func TestAStoppedReadEndsSoonAndLeavesNoFile(t *testing.T) {
 	t.Setenv("TMPDIR", dir)
 	t.Setenv("TMP", dir)
 	lim.memoryBytes = 1
-	for _, text := range []string{strings.Repeat("a\n", 100), edited(t, "x", withLink)} {
+	for headerLine, text := range []string{strings.Repeat("a\n", 100), edited(t, "x", withLink)} {
 		for stopAt := 1; ; stopAt += 10 {
 			calls := 0
-			f, err := read(strings.NewReader(text), Options{Key: template(t, "c/{@row}"), Stopped: func() error {
+			f, err := read(strings.NewReader(text), Options{Key: template(t, "c/{@row}"), HeaderLine: headerLine, Stopped: func() error {
 				if calls++; calls >= stopAt {
 					return context.Canceled
 				}

@@ -1,6 +1,7 @@
 package backlogfile
 
 import (
+	"io"
 	"slices"
 	"strings"
 
@@ -26,7 +27,8 @@ type layout struct {
 	dialect
 	isSheet  bool
 	titles   []record
-	header   record // its line is 0 if only Options.Columns gives the names
+	header   record   // empty if the table has none
+	names    []string // Options.Columns, or else the header's cells; nil if the table is empty
 	rows     *filledRecords
 	named    int // required columns that the header has
 	sampled  int // records of the sample below the header
@@ -40,7 +42,7 @@ func (l layout) isRegular() bool {
 
 // score ranks layouts: first by the required columns found, then by having several columns, then by matching records, then by width.
 func (l layout) score() []int {
-	return []int{l.named, min(width(l.header.cells), 2), l.matching, width(l.header.cells)}
+	return []int{l.named, min(width(l.names), 2), l.matching, width(l.names)}
 }
 
 // findLayout tries each delimiter and keeps the one that explains the start of the text best.
@@ -62,16 +64,21 @@ func (r *reader) findLayout(text *spool.Spool, format Format) (best layout, _ er
 	}
 	above := r.linesOf(text, place{line: 1})
 	for above.line < firstLine {
-		if _, _, err := above.next(); err != nil {
-			return best, r.explainMissingHeader(err)
+		if _, _, err := above.next(); err == io.EOF {
+			break // readTable reports that
+		} else if err != nil {
+			return best, err
 		}
 	}
+	if first, line, _ := r.linesOf(text, above.place).nextFilled(); strings.Contains(first, "\r") && r.opts.Columns == nil {
+		return best, errorAt(line, "save the file again with one kind of line end", "the line has a carriage return, but others end with a line feed")
+	}
 	for i := range len(candidates) {
-		l := r.textLayout(text, above.place, candidates[i])
+		l := r.textLayout(text, above.place, candidates[i], r.opts.Quoting)
 		switch {
 		case i == 0, l.named > best.named:
 			best = l
-		case l.named < best.named, width(l.header.cells) < 2: // a lone column is no evidence for a delimiter
+		case l.named < best.named, width(l.names) < 2: // a lone column is no evidence for a delimiter
 		case len(l.titles) > len(best.titles) && 2*best.matching > best.sampled:
 			// Most records fit the best header so far, so it must not become a title. The new delimiter occurs only inside the cells.
 		case l.isRegular() && best.isRegular() && len(l.titles) == len(best.titles):
@@ -84,14 +91,6 @@ func (r *reader) findLayout(text *spool.Spool, format Format) (best layout, _ er
 	return best, nil
 }
 
-// explainMissingHeader words the error that ended a text above the line where its table should begin.
-func (r *reader) explainMissingHeader(err error) error {
-	if err := unlessEOF(err); err != nil {
-		return err
-	}
-	return errorAt(0, "correct --header-line", "the input ends above line %d", r.opts.HeaderLine)
-}
-
 func delimiterWord(delimiter byte) string {
 	if delimiter == '\t' {
 		return "tab"
@@ -100,14 +99,33 @@ func delimiterWord(delimiter byte) string {
 }
 
 // textLayout reads the start of a text with one delimiter.
-func (r *reader) textLayout(text *spool.Spool, from place, delimiter byte) layout {
-	d := dialect{delimiter: delimiter}
-	l := r.layoutOf(r.recordsOf(text, from, d), false)
-	if d.spaced = hasSpacedNames(l.header, delimiter); d.spaced {
-		l = r.layoutOf(r.recordsOf(text, from, d), false)
+func (r *reader) textLayout(text *spool.Spool, from place, delimiter byte, quoting Quoting) layout {
+	with := func(d dialect) layout {
+		l := r.layoutOf(r.recordsOf(text, from, d), false)
+		l.dialect = d
+		return l
 	}
-	l.dialect = d
+	if delimiter == '|' && quoting != QuotingStandard {
+		if l := with(dialect{delimiter: '|', spaced: true, unquoted: true, markdown: true}); l.hasMarkdownRule() {
+			return l
+		}
+	}
+	l := with(dialect{delimiter: delimiter, unquoted: quoting == QuotingNone})
+	if l.spaced = hasSpacedNames(l.header, delimiter); l.spaced {
+		l = with(l.dialect)
+	}
 	return l
+}
+
+func (l layout) hasMarkdownRule() bool {
+	return l.header.cells != nil && len(l.rows.ahead) > 0 && isMarkdownRule(l.rows.ahead[0].cells)
+}
+
+// ruleCell is a constant: it matches a cell in the line below the header of a Markdown table.
+var ruleCell = lazyregexp.New(`^(:-+:?|-+:|--+)?$`)
+
+func isMarkdownRule(cells []string) bool {
+	return len(cells) > 1 && !slices.ContainsFunc(cells, func(cell string) bool { return !ruleCell.MatchString(cell) })
 }
 
 // hasSpacedNames tells whether a space follows each delimiter of a header.
@@ -134,14 +152,14 @@ func (r *reader) layoutOf(source records, isSheet bool) layout {
 		}
 		l.titles, l.header, l.rows.ahead = sample[:at], sample[at], sample[at+1:]
 	}
-	if r.opts.Columns != nil {
-		l.header.cells = slices.Clone(r.opts.Columns)
+	if l.names = l.header.cells; r.opts.Columns != nil {
+		l.names = r.opts.Columns
 	}
-	l.named = r.countNamed(l.header.cells)
-	columns := width(l.header.cells)
+	l.named = r.countNamed(l.names)
+	columns := width(l.names)
 	for _, rec := range l.rows.ahead {
 		l.sampled++
-		if columns > 1 && len(rec.cells) >= columns && width(rec.cells) <= len(l.header.cells) {
+		if columns > 1 && len(rec.cells) >= columns && width(rec.cells) <= len(l.names) {
 			l.matching++
 		}
 	}
@@ -180,7 +198,9 @@ func countTitles(sample []record, isSheet bool) (titles int) {
 		if columns > widest && (widest == 1 || rec.afterBlank) {
 			below, asWide := sample[i+1:], 0
 			for _, row := range below {
-				if isSheet || len(row.cells) >= columns { // a sheet stores no empty cells
+				hasAllCells := isSheet || len(row.cells) >= columns // a sheet stores no empty cells
+				isLikeTitle := widest == 1 && width(row.cells) == 1
+				if hasAllCells && !isLikeTitle {
 					asWide++
 				}
 			}

@@ -15,7 +15,7 @@ const (
 	QuotingNone     Quoting = "none"     // it is text
 )
 
-const quoteHint = `put the whole cell in quotes, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`
+const quoteHint = `put the whole cell in quotes, with no space behind them, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`
 
 // quoteUse says where a record has quotes.
 type quoteUse struct {
@@ -56,8 +56,9 @@ func (rec *record) checkQuotes(d dialect) error {
 type quoteEvidence struct {
 	delimiter byte
 	columns   int
+	settled   bool // by a flag or the header
 
-	encloses               bool // the file makes sense only if quotes enclose cells
+	encloses               bool // some record makes sense only if quotes enclose cells
 	around, bare, spanning int  // the first line of each kind, or 0
 }
 
@@ -65,37 +66,47 @@ func (e *quoteEvidence) add(rec record) {
 	if rec.quotes.bare {
 		e.bare = cmp.Or(e.bare, rec.line)
 	}
-	if !rec.quotes.around || e.encloses {
+	isDecided := e.settled || e.encloses && e.delimiter != '\t'
+	if !rec.quotes.around || isDecided {
 		return
 	}
 	e.around = cmp.Or(e.around, rec.line)
-	if strings.Contains(rec.written, "\n") {
+	areRows := e.linesAreRows(rec.written)
+	if areRows && strings.Contains(rec.written, "\n") {
 		e.spanning = cmp.Or(e.spanning, rec.line)
 	}
-	e.encloses = rec.quotes.doubled || !e.linesAreRows(rec.written)
+	e.encloses = e.encloses || rec.quotes.doubled || !areRows
 }
 
-// linesAreRows tells whether each line of a record has as many cells as the header, if quotes are text.
+// linesAreRows tells whether each line of a record would be a row of the table, if quotes were text.
 func (e *quoteEvidence) linesAreRows(written string) bool {
+	delimiter := string(e.delimiter)
+	// In CSV, a cell of several lines is far likelier than stray quotes if the file has one column, or the line is prose.
+	isSpanningCSV := e.delimiter != '\t' && strings.Contains(written, "\n")
+	if isSpanningCSV && (e.columns == 1 || strings.Contains(written, delimiter+" ")) {
+		return false
+	}
 	for line := range strings.SplitSeq(written, "\n") {
-		if strings.TrimSpace(line) != "" && strings.Count(line, string(e.delimiter)) != e.columns-1 {
+		cells, filled := 1+strings.Count(line, delimiter), 1+strings.Count(strings.TrimRight(line, delimiter), delimiter)
+		if !isBlank(line) && (cells < e.columns || filled > e.columns) {
 			return false
 		}
 	}
 	return true
 }
 
-// check refuses a file that is a table in both readings, unless it is plain CSV, whose writers may put any cell in quotes.
+// check refuses a file that is a table in both readings. Plain CSV is not, because its writers may put any cell in quotes.
+// TSV so often has no quoting that one record which needs it does not outweigh another that speaks against it.
 func (e *quoteEvidence) check() error {
 	const hint = "if quotes are ordinary text in this file, add --quoting none; if they enclose cells, add --quoting standard"
-	switch {
-	case e.encloses || e.around == 0:
+	switch isTSV := e.delimiter == '\t'; {
+	case e.around == 0, e.encloses && !isTSV:
 		return nil
 	case e.spanning > 0:
 		return errorAt(e.spanning, hint, "the file is ambiguous: a quote opens a cell of several lines, but those lines look like rows")
 	case e.bare > 0:
 		return errorAt(e.around, hint, "the file is ambiguous: a cell is in quotes, but line %d has a quote as ordinary text", e.bare)
-	case e.delimiter == '\t':
+	case isTSV && !e.encloses:
 		return errorAt(e.around, hint, "the file is ambiguous: a cell is in quotes that it does not need, so they may be part of its text")
 	}
 	return nil

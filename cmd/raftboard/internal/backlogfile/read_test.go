@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -136,6 +137,12 @@ func goodFiles() []example {
 			want: `2 c/a {"id":"a","t":"\"To be\""} | 3 c/b {"id":"b","t":"\"Or not\" he said"}`},
 		{text: "id\tt\na\tHe said \"no\"\n", want: `2 c/a {"id":"a","t":"He said \"no\""}`},
 		{text: "\"id\"\t\"t\"\n\"a\"\t\"To be\"\n", want: `2 c/a {"id":"a","t":"To be"}`},
+		{text: "| id | t | n |\n|--|--|--|\n| a | \"x\" \\| y | |\n", want: `3 c/a {"id":"a","t":"\"x\" | y","n":""}`},
+		{text: "a,  d \n", opts: Options{Columns: []string{"id", " t"}}, want: `1 c/a {"id":"a","t":"  d "}`},
+		{text: "id\n\"a\nb\"\n", key: "c/{id:hash}", want: `2 c/7e18f737311b2dc3b2f269dd {"id":"a\nb"}`},
+		{text: "id,t\na,\"Hello\nDear Ann, hi\"\n", want: `2 c/a {"id":"a","t":"Hello\nDear Ann, hi"}`},
+		{text: "id,n\nDune,\n1984,7\n", want: `2 c/Dune {"id":"Dune","n":""} | 3 c/1984 {"id":"1984","n":"7"}`},
+		{text: "\xff\xfea\x00\r\x00\x0a\x4e\r\x00", key: "c/{@row}", want: `1 c/1 "a" | 2 c/2 "上"`},
 		{text: "id,t \na, x \n", want: `2 c/a {"id":"a","t":" x "}`},
 		{text: "id|t\n-|-\n", key: "c/x{id}", opts: table, want: `2 c/x- {"id":"-","t":"-"}`},
 		{text: "id,t\na,\"1\r2\r3\r4\"\n", want: `2 c/a {"id":"a","t":"1\r2\r3\r4"}`},
@@ -214,7 +221,7 @@ func badFiles() []example {
 		{text: "id,t\na,\xcf\xf0\xe8\xe2\xe5\xf2\n", want: "line 2: the text is not valid UTF-8"},
 		{text: strings.Repeat("é\r\n", pieceBytes) + "\xe9", want: "line 65537: the text is not valid UTF-8"},
 		{text: "\xff\xfea\x00\n\x00\x3d\xd8b\x00", want: "line 2: the text is not valid UTF-16LE"},
-		{text: `"C:\new\table"`, key: "c/{@row}", opts: Options{Name: "a.txt"}, want: "the input is ambiguous: it could be JSON Lines"},
+		{text: `"C:\new\table"`, key: "c/{@row}", opts: Options{Name: "a.txt"}, want: "line 1: the input is ambiguous: it could be JSON Lines"},
 		{text: "[1,2]\n", key: "c/{@row}", opts: Options{Name: "a.jsonl"}, want: "line 1: the file is ambiguous: its only line is an array"},
 		{text: "```\na\n```\n", key: "c/{@row}", want: "line 1: the text is in a Markdown code fence"},
 		{text: "{\"id\":1}\n{\"id\":NaN}", want: "line 2: the text is not valid JSON: it has NaN"},
@@ -222,7 +229,7 @@ func badFiles() []example {
 		{text: "id\tt\na\t\"To be\"\n", want: "line 2: the file is ambiguous: a cell is in quotes that it does not need"},
 		{text: "id,t\na,\"To be\"\nb,He said \"no\"\n", want: "line 2: the file is ambiguous: a cell is in quotes, but line 3"},
 		{text: "id,x\na\n", want: "line 2: the row has 1 of the 2 cells that the header in line 1 has"},
-		{text: "| id | t |\n|--|--|\n| a | x \\| y |\n", want: "line 3: the row has 5 cells"},
+		{text: "id,t,\na,x,y,\n", want: "line 2: the row has 4 cells"},
 		{text: "id,t\na,1\nid,t\n", want: "line 3: the row repeats the names"},
 		{text: "id,t\na,1\n", opts: Options{Columns: []string{"ID", "t"}}, want: "line 1: the row repeats the names"},
 		{text: "id,t\na,1\nTotal,1\n", want: "line 3: the row looks like totals"},
@@ -233,7 +240,17 @@ func badFiles() []example {
 		{text: "Who,,What,\nid,name,n,t\na,b,1,2\n", key: "c/{@row}", opts: table, want: "line 1: the file is ambiguous: this line leaves columns without a name"},
 		{text: "name,t\na,1\nid,2\nb,3\n", want: "line 2: the file is ambiguous: this line looks like a row"},
 		{text: "n;Price, EUR\na;1,5\n", key: "c/{@row}", opts: table, want: "line 1: the file is ambiguous: both ',' and ';'"},
-		{text: "id,t\ra,1\rb,2\n", want: "line 1: the header has a carriage return"},
+		{text: "id,t\ra,\"1\n2\"\r", want: "line 1: the line has a carriage return"},
+		{text: "Why?,\nFrance,Paris\nItaly,Rome\n", key: "c/{@row}", opts: table, want: "line 1: the file is ambiguous: the lines above line 2"},
+		{text: "cmd\n\"cut -d, a\"\nls|wc\nps|head\n", key: "c/{@row}", opts: table, want: `line 1: the file is ambiguous: "cmd" may be`},
+		{text: "id\ttext\n1\t\"To be\" he said\n2\tb\n", key: "c/{@row}", want: "line 1: the input could be a table"},
+		{text: strings.Repeat("a,b\n", 20) + "c\n", key: "c/{@row}", want: "line 1: the input could be a table"},
+		{text: "id\tt\n1\t\"Hello\n2\tb\t\n3\tsaid \"\"no\"\" then\"\n", want: "line 2: the file is ambiguous: a quote opens"},
+		{text: "id\tt\n1\t\"To \"\"be\"\"\"\n2\t5\" disk\n", want: "line 2: the file is ambiguous: a cell is in quotes, but line 3"},
+		{text: "images/cat.jpg,cat\nimages/dog.jpg,dog\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has an address"},
+		{text: "ann,open\nbob,done\ncy,open\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has the same cell as line 3"},
+		{text: "| id |\n|--|\n| a |\n\n| k |\n|--|\n", want: "line 6: a second Markdown table"},
+		{text: "id\na\n", opts: Options{HeaderLine: 3}, want: "the input ends above line 3"},
 		{text: "id\na\n", opts: Options{HeaderLine: 9}, want: "the input ends above line 9"},
 		{text: "id\na\n\na\n", want: "line 4: the key c/a is also the key of line 2"},
 		{text: "id\na b\n", want: `line 2: "c/a b" is not a valid key`},
@@ -245,7 +262,7 @@ func badFiles() []example {
 		{text: "id,x\na,\"1\nb,2\nc,\"3\"\n", want: "line 2: a cell starts with a quote"},
 		{text: "id,x\na" + strings.Repeat(",", maxColumns), want: "line 2: the row has more than"},
 		{text: "id,p\na,10\n", opts: Options{PriorityFrom: "p"}, want: `line 2: the priority "10"`},
-		{text: "a,b\n1,2\n", key: "c/{@row}", want: "the input could be a table"},
+		{text: "a,b\n1,2\n", key: "c/{@row}", want: "line 1: the input could be a table"},
 		{text: "id,x\na,é\nb,\xe9\n", want: "line 3: the text is not valid UTF-8"},
 		{text: "a\x00b\x00", want: "line 1: the text has a NUL"},
 		{text: "PK\x03\x04", want: "the workbook is cut off"},
@@ -403,5 +420,15 @@ func TestDoneIfComparesTextInAnyLetterCase(t *testing.T) {
 		if err != nil || f.Done.Len() != want || f.Len() != 1-want {
 			t.Errorf("%q: %s", cell, describe(f, err))
 		}
+	}
+}
+
+func TestARemarkBesideASingleColumnMakesNoHeader(t *testing.T) {
+	rows := &sheetRecords{rows: &spool.Spool{Memory: 1 << 20}}
+	for i, cells := range [][]string{{"city"}, {"Paris", "check"}, {"Rome"}, {"Oslo"}} {
+		rows.add(i+1, cells)
+	}
+	if l := newReader(Options{}, usualLimits()).layoutOf(rows, true); l.header.line != 1 {
+		t.Errorf("the header is line %d", l.header.line)
 	}
 }

@@ -57,12 +57,9 @@ func (s *sheetRecords) next() (record, error) {
 // readSheet reads the rows of a sheet as a table.
 func (r *reader) readSheet(rows *sheetRecords) error {
 	l := r.layoutOf(rows, true)
-	if l.header.cells == nil && r.opts.HeaderLine > 0 {
-		return r.explainMissingHeader(l.rows.err)
-	}
 	// A sheet stores no empty cells, so a column without a name may be missing from the header.
-	if l.header.cells != nil && r.opts.Columns == nil {
-		l.header.cells = append(l.header.cells, make([]string, max(0, rows.columns-len(l.header.cells)))...)
+	if l.names != nil && r.opts.Columns == nil {
+		l.names = append(l.names, make([]string, max(0, rows.columns-len(l.names)))...)
 	}
 	return r.readTable(l)
 }

@@ -22,7 +22,7 @@ func (t *table) skipsStray(rec record, isFirst bool) (bool, error) {
 	}
 	var looks string
 	switch below := t.rows.peek(1); {
-	case t.repeatsHeader(rec.cells):
+	case repeatsNames(rec.cells, t.names):
 		looks = "repeats the names of the columns"
 	case isFirst && len(below) == 1 && isUnitsAbove(rec.cells, below[0].cells):
 		looks = "looks like units"
@@ -38,25 +38,26 @@ func (t *table) skipsStray(rec record, isFirst bool) (bool, error) {
 	return false, errorAt(rec.line, "to leave out such rows, add --stray-rows skip; if they are data, add --stray-rows keep", "the row %s", looks)
 }
 
-func (t *table) repeatsHeader(cells []string) bool {
-	return slices.EqualFunc(cells[:width(cells)], t.names[:t.width], func(cell, name string) bool {
+func repeatsNames(cells, names []string) bool {
+	return slices.EqualFunc(cells[:width(cells)], names[:width(names)], func(cell, name string) bool {
 		// In files that were joined with cat, each header may have a byte order mark, behind which a quote is text.
 		if rest, marked := strings.CutPrefix(cell, byteOrderMark); marked {
 			cell = strings.Trim(rest, `"`)
 		}
-		return strings.EqualFold(strings.TrimSpace(cell), name)
+		return strings.EqualFold(strings.TrimSpace(cell), strings.TrimSpace(name))
 	})
 }
 
-// isUnitsAbove tells whether a row has text only above numbers, and leaves blank some cell that the row below it fills.
+// isUnitsAbove tells whether a row has no label in its first cell, unlike the row below it, and otherwise has text only above numbers.
 func isUnitsAbove(cells, below []string) bool {
 	for i, cell := range cells {
-		isUnit := i < len(below) && number.MatchString(below[i]) && !number.MatchString(cell)
+		isAboveNumber := i < len(below) && number.MatchString(below[i])
+		isUnit := isAboveNumber && !number.MatchString(cell) && !meansNothing(cell)
 		if !isBlank(cell) && !isUnit {
 			return false
 		}
 	}
-	return countFilled(cells) < countFilled(below)
+	return isBlank(cells[0]) && !isBlank(below[0])
 }
 
 // isTotals tells whether a row has a label such as "Total", and otherwise only numbers.

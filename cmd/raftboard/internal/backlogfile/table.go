@@ -10,7 +10,6 @@ import (
 type table struct {
 	r *reader
 	layout
-	names   []string // of the columns, without the spaces around them
 	width   int      // of names, without the blank ones at the end
 	members [][]byte // `"name":` for each column
 	value   []byte
@@ -20,17 +19,26 @@ type table struct {
 // readTable reads CSV, TSV or a sheet.
 func (r *reader) readTable(l layout) error {
 	// A fault in the first lines explains more than a column that is missing because of it.
-	if fault := l.rows.fault(); l.header.cells == nil || fault != nil && l.named < len(r.required()) {
+	switch fault := l.rows.fault(); {
+	case fault != nil && (l.names == nil || l.named < len(r.required())):
 		return fault
+	case l.names == nil && r.opts.HeaderLine > 0:
+		return errorAt(0, "correct --header-line", "the input ends above line %d", r.opts.HeaderLine)
+	case l.names == nil:
+		return nil
 	}
-	t := &table{r: r, layout: l, names: slices.Clone(l.header.cells), width: width(l.header.cells)}
+	t := &table{r: r, layout: l, width: width(l.names)}
+	t.names = slices.Clone(l.names)
 	trimAll(t.names)
 	if err := t.readHeader(); err != nil {
 		return err
 	}
 	t.members = r.memberNames(t.names)
+	if t.markdown {
+		_, _ = l.rows.next() // the line of hyphens, which the layout has seen
+	}
 	// A program that puts the header in quotes also does so with the cells that need it.
-	quotes := quoteEvidence{delimiter: l.delimiter, columns: len(t.names), encloses: r.opts.Quoting != "" || l.header.quotes.around}
+	quotes := quoteEvidence{delimiter: l.delimiter, columns: len(t.names), settled: r.opts.Quoting != "" || l.header.quotes.around}
 	for isFirst := true; ; isFirst = false {
 		rec, err := l.rows.next()
 		if err = unlessEOF(err); err != nil {
@@ -39,24 +47,21 @@ func (r *reader) readTable(l layout) error {
 			break
 		}
 		quotes.add(rec)
-		if isFirst && t.isMarkdownRule(rec.cells) {
-			continue
+		if t.markdown && isMarkdownRule(rec.cells) {
+			return errorAt(rec.line, "put each table into a file of its own", "a second Markdown table begins above this line")
 		}
 		if err := t.readRow(rec, isFirst); err != nil {
 			return err
 		}
 	}
 	if t.strays.rows > 0 {
-		r.note("--stray-rows skips rows (%v)", t.strays)
+		r.noteLoss("--stray-rows skips rows (%v)", t.strays)
 	}
 	return quotes.check()
 }
 
 func (t *table) readHeader() error {
 	r, line := t.r, t.header.line
-	if !t.isSheet && slices.ContainsFunc(t.names, func(name string) bool { return strings.Contains(name, "\r") }) {
-		return errorAt(line, "save the file again with one kind of line end", "the header has a carriage return, but other lines end with a line feed")
-	}
 	if err := r.locate(line, t.names); err != nil {
 		return err
 	}
@@ -78,12 +83,6 @@ func (t *table) readHeader() error {
 		r.sheet.begin(line, t.names)
 	}
 	return nil
-}
-
-// isMarkdownRule recognizes the line of hyphens below the header of a Markdown table.
-func (t *table) isMarkdownRule(cells []string) bool {
-	isMarkdown := t.delimiter == '|' && (t.spaced || t.names[0] == "" && t.width < len(t.names))
-	return isMarkdown && strings.Trim(strings.Join(cells, ""), "-: ") == ""
 }
 
 func (t *table) readRow(rec record, isFirst bool) error {
@@ -127,20 +126,18 @@ func (t *table) readRow(rec record, isFirst bool) error {
 
 // checkWidth refuses a row whose cells cannot be matched with the columns. Blank cells at the end of a long row do no harm.
 func (t *table) checkWidth(rec record) error {
+	isLong := len(rec.cells) > len(t.names) && width(rec.cells) > t.width
+	isShort := len(rec.cells) < t.width && !t.isSheet // a sheet stores no empty cells
+	if !isLong && (!isShort || t.r.opts.PadRows) {
+		return nil
+	}
 	has := fmt.Sprintf("the header in line %d has", t.header.line)
 	if t.r.opts.Columns != nil {
 		has = "--columns names"
 	}
-	isLong := len(rec.cells) > len(t.names) && width(rec.cells) > t.width
-	isShort := len(rec.cells) < t.width && !t.isSheet // a sheet stores no empty cells
 	switch {
-	case isLong && t.isSheet:
-		return errorAt(rec.line, "give --columns a name for each column", "the row has %d cells, but %s %d", len(rec.cells), has, len(t.names))
 	case isLong:
-		return errorAt(rec.line, fmt.Sprintf("put quotes around a cell that contains %q, or correct --delimiter or --header-line", t.delimiter),
-			"the row has %d cells, but %s %d", len(rec.cells), has, len(t.names))
-	case !isShort, t.r.opts.PadRows:
-		return nil
+		return errorAt(rec.line, t.longRowHint(), "the row has %d cells, but %s %d", len(rec.cells), has, len(t.names))
 	case !rec.ended:
 		return errorAt(rec.line, "copy or export the file again; if the row is complete, add --pad-rows",
 			"the file ends after %d of the row's %d cells, so it may be cut off", len(rec.cells), t.width)
@@ -150,6 +147,17 @@ func (t *table) checkWidth(rec record) error {
 	}
 	return errorAt(rec.line, "complete or remove the row; if it lacks only its last cells, --pad-rows makes those empty",
 		"the row has %d of the %d cells that %s", len(rec.cells), t.width, has)
+}
+
+func (t *table) longRowHint() string {
+	quoteIt := fmt.Sprintf("put quotes around a cell that contains %q", t.delimiter)
+	switch {
+	case t.isSheet:
+		return "give --columns a name for each column"
+	case len(t.names) == 1:
+		return "if the file has one column, add --delimiter none; otherwise " + quoteIt + ", or name the header with --header-line"
+	}
+	return quoteIt + "; or correct --delimiter or --header-line; or name all columns with --columns and --header-line"
 }
 
 // memberNames returns `"name":` for each column. A JSON object needs distinct names, so a column

@@ -42,12 +42,15 @@ func decode(out io.Writer, raw *io.SectionReader, label string) (lineEnds int, _
 	if err != nil {
 		return 0, err
 	}
-	endsLinesWithCR := !hasLineFeed(raw) // as old Macs do
-	var source io.Reader = raw
-	if enc != unicode.UTF8 { // its decoder would hide invalid bytes
-		source = enc.NewDecoder().Reader(raw)
+	open := func() *bufio.Reader {
+		var source io.Reader = io.NewSectionReader(raw, 0, raw.Size())
+		if enc != unicode.UTF8 { // its decoder would hide invalid bytes
+			source = enc.NewDecoder().Reader(source)
+		}
+		return buffered(source, raw.Size()+1)
 	}
-	in := buffered(source, raw.Size()+1)
+	endsLinesWithCR := !hasLineFeed(open()) // as old Macs do
+	in := open()
 	var tidy []byte
 	for first, last := true, false; !last; first = false {
 		var piece []byte
@@ -136,12 +139,10 @@ func headOf(raw io.ReaderAt) []byte {
 	return head[:n]
 }
 
-func hasLineFeed(raw io.ReaderAt) bool {
-	piece := make([]byte, 4<<10)
-	for at := int64(0); ; at += int64(len(piece)) {
-		n, err := raw.ReadAt(piece, at)
-		if found := bytes.ContainsRune(piece[:n], '\n'); found || err != nil {
-			return found
+func hasLineFeed(in *bufio.Reader) bool {
+	for {
+		if _, err := in.ReadSlice('\n'); err != bufio.ErrBufferFull {
+			return err == nil
 		}
 	}
 }

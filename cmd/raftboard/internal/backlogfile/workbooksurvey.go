@@ -54,7 +54,8 @@ func doubtsOfStyles(book *excelize.File) []Doubts {
 	showsNothing := map[int]bool{}
 	if all.NumFmts != nil {
 		for _, format := range all.NumFmts.NumFmt {
-			showsNothing[format.NumFmtID] = format.FormatCode == ";;;" || format.FormatCode == ";;"
+			// A mask such as "***" in each of the four sections hides the value too.
+			showsNothing[format.NumFmtID] = literalCode.ReplaceAllString(format.FormatCode, "") == ";;;" || format.FormatCode == ";;"
 		}
 	}
 	doubts := make([]Doubts, len(all.CellXfs.Xf))
