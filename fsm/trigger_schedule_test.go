@@ -138,6 +138,26 @@ func TestAScheduleThatTheLeaderCannotReadIsHeldUp(t *testing.T) {
 	}
 }
 
+func TestAScheduleKeepsItsZoneThroughAnInterval(t *testing.T) {
+	for level, want := range map[uint32]string{state.Level6: "T22:00:00Z", state.Level7: "T22:00:00+01:00"} {
+		r := &scheduleRig{queueRig: newRoomyQueueAt(t, level)}
+		r.must(addNightly)
+		r.must(`op trigger_add {name: "n" post: "claims/n-" schedule {every_ms: 60000}}`)
+		got := forge(t, r.rig, func(one *boardpb.SnapshotRecord) {
+			if one.GetTrigger() != nil && state.RecordLevel(one) != level {
+				t.Errorf("at level %d, the stored interval needs level %d", level, state.RecordLevel(one))
+			}
+		})
+		if got.Outcome != boardpb.Outcome_OUTCOME_OK {
+			t.Errorf("at level %d, the interval cannot be imported: %v", level, got)
+		}
+		r.must(`op trigger_add {name: "n" post: "claims/n-" schedule {cron: "0 22 * * *"}}`)
+		if next := r.status().Next[0]; !strings.HasSuffix(next, want) {
+			t.Errorf("at level %d, it is due at %s", level, next)
+		}
+	}
+}
+
 func with250Schedules(b *testing.B, times string) *scheduleRig {
 	r := newScheduleRig(b)
 	for i := range 250 {

@@ -46,7 +46,7 @@ func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if r := fsm.Check(cmd); r != nil {
 		return r, nil
 	}
-	if r := schedule.Check(cmd); r != nil {
+	if r := schedule.Check(cmd, n.fsm.View().Cluster().GetLevel()); r != nil {
 		return r, nil
 	}
 	if err := n.mayPropose(); err != nil {

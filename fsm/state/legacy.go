@@ -27,5 +27,8 @@ func forgetsRemovedQuestions(in leveled) bool { return !in.AtLevel(Level7) }
 // PostsUncountedMarkers tells whether a message is posted although a vote, a retraction or a mention in it has no effect.
 func PostsUncountedMarkers(in leveled) bool { return !in.AtLevel(Level7) }
 
+// IntervalsForgetZone tells whether a schedule loses its time zone when it gets an interval, so that its next cron expression is in UTC.
+func IntervalsForgetZone(in leveled) bool { return !in.AtLevel(Level7) }
+
 // mixesLogsUnrecorded tells whether neither a loop nor a log records which items one job may have run together.
 func mixesLogsUnrecorded(in leveled) bool { return !in.AtLevel(Level7) }

@@ -255,7 +255,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 // stepsLeft the last of level 5, and waitsLeft the last of level 6.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
-	case r.GetFollowUp().GetKind() > waitsLeft, hasField(r.ProtoReflect(), isLevel7Field):
+	case r.GetFollowUp().GetKind() > waitsLeft, isIntervalWithZone(r.GetTrigger().GetSchedule()), hasField(r.ProtoReflect(), isLevel7Field):
 		return Level7
 	case r.GetFollowUp().GetKind() > stepsLeft, hasField(r.ProtoReflect(), isLevel6Field):
 		return Level6

@@ -48,11 +48,16 @@ func isSoundSchedule(s *boardpb.Schedule) bool {
 		return false
 	case len(s.Value) > limits.MaxScheduleValueBytes, len(s.Value) > 0 && !json.Valid(s.Value):
 		return false
+	case max(len(s.Cron), len(s.Tz)) > limits.MaxScheduleTextBytes:
+		return false
 	case s.Cron == "":
-		return s.Tz == "" && limits.IsInterval(s.EveryMs)
+		return limits.IsInterval(s.EveryMs)
 	}
-	return s.EveryMs == 0 && max(len(s.Cron), len(s.Tz)) <= limits.MaxScheduleTextBytes
+	return s.EveryMs == 0
 }
+
+// isIntervalWithZone tells whether a schedule keeps the zone of an earlier expression. A node of level 6 takes that for damage.
+func isIntervalWithZone(s *boardpb.Schedule) bool { return s.GetEveryMs() != 0 && s.GetTz() != "" }
 
 func isSoundProgress(p *boardpb.ScheduleProgress) bool {
 	switch {

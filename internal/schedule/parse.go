@@ -3,37 +3,55 @@ package schedule
 import (
 	"fmt"
 	"strings"
-	"time"
-	_ "time/tzdata" // for machines without a database of zones; it is read only when a zone is looked up
 
 	cron "github.com/netresearch/go-cron"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
-// crontab is the dialect of Vixie cron, with L and # for days such as the last of a month.
-const crontab = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.Extended
+const (
+	// level6Crontab is what the leaders of release 0.6.0 can read.
+	level6Crontab = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.Extended
+	// crontab is the dialect of Vixie cron, with L and # for days such as the last of a month. A step may pass the end of its range,
+	// as in */24 for the hours.
+	crontab = level6Crontab | cron.LenientSteps
+)
 
-// Check refuses a command that adds a schedule whose expression or zone cannot be read. Otherwise it returns nil.
-func Check(c *boardpb.Command) *boardpb.Result {
+// Check refuses a command that adds a schedule which some leader of a cluster at this feature level could not read. Otherwise it
+// returns nil.
+func Check(c *boardpb.Command, level uint32) *boardpb.Result {
 	s := c.GetTriggerAdd().GetSchedule()
 	if s.GetCron() == "" {
 		return nil
 	}
-	_, refusal := parse(s)
-	return refusal
+	if _, refusal := parse(s); refusal != nil {
+		return refusal
+	}
+	if official := findZone(s.Tz).String(); s.Tz != "" && s.Tz != official {
+		return refuseZone(s.Tz, "give "+official)
+	}
+	if spec, _ := parseExpression(level6Crontab, s.Cron); spec == nil && level < state.Level7 {
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: "cron", Got: uint64(level), Limit: state.Level7,
+			Message: fmt.Sprintf("cron: %+q has a step as long as its range, which needs feature level %d", s.Cron, state.Level7),
+			Hint:    "write the range's first number instead, as in '0 0 * * *' for '0 */24 * * *', or upgrade all nodes"}
+	}
+	return nil
+}
+
+func refuseZone(name, hint string) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "tz", Message: fmt.Sprintf("tz: %+q is not a time zone", name), Hint: hint}
 }
 
 func parse(s *boardpb.Schedule) (times, *boardpb.Result) {
 	if s.Cron == "" {
 		return interval(s.EveryMs), nil
 	}
-	zone, err := time.LoadLocation(s.Tz)
-	if err != nil || strings.HasPrefix(strings.ToLower(s.Tz), "local") { // Local and localtime would change with the leader
-		return nil, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "tz", Message: fmt.Sprintf("tz: %+q is not a time zone", s.Tz),
-			Hint: "give a name such as Europe/Oslo, America/New_York or UTC"}
+	zone := findZone(s.Tz)
+	if zone == nil {
+		return nil, refuseZone(s.Tz, "give a name such as Europe/Oslo, America/New_York or UTC")
 	}
-	spec, why := parseExpression(strings.TrimSpace(s.Cron))
+	spec, why := parseExpression(crontab, s.Cron)
 	if spec == nil {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "cron", Message: fmt.Sprintf("cron: %+q %s", s.Cron, why),
 			Hint: "give the minute, hour, day, month and weekday: '0 22 * * *' is every day at 22:00, and '30 8 * * MON-FRI' is weekdays at 08:30"}
@@ -41,16 +59,19 @@ func parse(s *boardpb.Schedule) (times, *boardpb.Result) {
 	return calendar{spec, zone}, nil
 }
 
-func parseExpression(text string) (spec *cron.SpecSchedule, why string) {
+func parseExpression(dialect cron.ParseOption, text string) (spec *cron.SpecSchedule, why string) {
+	text = strings.TrimSpace(text)
 	switch fields := len(strings.Fields(text)); {
 	case strings.Contains(text, "TZ="):
 		return nil, "names a time zone, which belongs in tz"
 	case strings.HasPrefix(text, "@every"):
 		return nil, "is an interval, which belongs in every"
+	case text == "@reboot":
+		return nil, "has no meaning for a cluster, whose nodes restart one by one"
 	case fields != 5 && !strings.HasPrefix(text, "@"):
 		return nil, fmt.Sprintf("must have 5 fields, and has %d", fields)
 	}
-	parsed, err := cron.MustNewParser(crontab).Parse("TZ=UTC " + text)
+	parsed, err := cron.MustNewParser(dialect).Parse("TZ=UTC " + text)
 	if err != nil {
 		cause, _, _ := strings.Cut(err.Error(), ": strconv.")
 		return nil, "cannot be read: " + cause

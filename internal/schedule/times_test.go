@@ -93,7 +93,7 @@ func TestCountingAtOnceAgreesWithCountingOneByOne(t *testing.T) {
 }
 
 func TestWhatCannotBeReadIsRefusedWithAnExample(t *testing.T) {
-	for _, expression := range []string{" ", "nightly", "0 22 * *", "0 0 22 * * *", "60 * * * *", "*/0 * * * *", "*/90 * * * *", "0 0 30 2 *", ", * * * *",
+	for _, expression := range []string{" ", "nightly", "0 22 * *", "0 0 22 * * *", "60 * * * *", "*/0 * * * *", "0 0 30 2 *", ", * * * *",
 		"* , * * *", "@reboot", "@every 1h", "@triggered", "TZ=UTC", "CRON_TZ=Europe/Oslo 0 22 * * *"} {
 		if _, r := parse(&boardpb.Schedule{Cron: expression}); r.GetField() != "cron" || !strings.Contains(r.Hint, "0 22 * * *") {
 			t.Errorf("%q: %v", expression, r)

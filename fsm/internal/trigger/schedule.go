@@ -35,6 +35,8 @@ func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *board
 	next.Paused = nil
 	if next.Cron != "" {
 		next.Tz = cmp.Or(next.Tz, was.GetTz(), "UTC")
+	} else if !state.IntervalsForgetZone(x) {
+		next.Tz = was.GetTz() // an interval only keeps it for a later expression
 	}
 	if len(next.Value) == 0 {
 		next.Value = was.GetValue()

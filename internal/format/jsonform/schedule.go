@@ -18,7 +18,9 @@ func TriggerAdded(name string, res *boardpb.Result, rows []*wirepb.TriggerRow) O
 func (o *Object) addSchedule(row *wirepb.TriggerRow) {
 	s := row.GetTrigger().GetSchedule()
 	o.AddSet("cron", s.GetCron())
-	o.AddSet("tz", s.GetTz())
+	if s.GetCron() != "" { // the zone that an interval keeps has no bearing on its times
+		o.AddSet("tz", s.GetTz())
+	}
 	o.AddSet("every_ms", s.GetEveryMs())
 	o.AddSet("value", Raw(s.GetValue()))
 	o.addNextTimes(row)

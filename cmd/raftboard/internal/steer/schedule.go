@@ -87,7 +87,7 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 func (a *app) noteOmitted(f *scheduleFlags, stored *boardpb.Schedule, hasValue bool) {
 	_, localOffset := time.Now().Zone()
 	switch zone := stored.GetTz(); {
-	case zone == "" || f.tz != "":
+	case stored.GetCron() == "" || f.tz != "":
 	case zone != "UTC":
 		a.console.Warn("note: the schedule keeps its time zone %s; to change that, give --tz", zone)
 	case localOffset != 0:
