@@ -1,7 +1,6 @@
 package typed
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/mend"
 	"raftboard/internal/errors/nextstep"
 )
 
@@ -38,17 +36,17 @@ func undeclaredKey(err error) string {
 // the new hint has the command that adds one. An error about another key comes from the caller's function, and stays as it is.
 func (b *Board) explainUndeclared(ctx context.Context, err error, key string, use keyUse) error {
 	refusal, ok := errors.AsType[*client.Error](err)
-	if ok && (key == "" || key == cmp.Or(refusal.Result.Key, refusal.Result.MalformedKey)) {
-		b.explainMisfit(ctx, refusal.Result, use)
+	if ok && (key == "" || key == refusal.Result.Key) {
+		explainWrongMode(refusal.Result)
 	}
 	if !ok || key == "" || undeclaredKey(err) != key {
 		return err
 	}
 	advice := hint.Shell(hint.New("{schema} shows the namespaces; an operator adds one with {board-settings $namespace}", key+":mode="+use.mode))
 	if use == asItem && !strings.ContainsAny(key, "/*") {
-		fix, _ := mend.Of(ctx, b.board, mend.Call{Verb: mend.PostTo, Key: key})
 		advice = fmt.Sprintf("the items of a queue have keys below its name: post with typed.PostTo(ctx, board, %q, input), "+
-			"and give Work and Results the pattern %q", key, key+"/**") + firstDeclare(fix)
+			"and give Work and Results the pattern %q", key, key+"/**") +
+			hint.Shell(hint.New("; if {schema} lacks that queue, an operator adds it with {board-settings $namespace}", key+"/**:mode=leased"))
 	} else if !strings.Contains(key, "*") {
 		described, _, _ := b.board.Describe(ctx, client.ReadOptions{}) // if this fails, the advice above stays
 		if namespaces := described.GetHead().GetSettings().GetNamespaces(); len(namespaces) > 0 {
@@ -59,31 +57,13 @@ func (b *Board) explainUndeclared(ctx context.Context, err error, key string, us
 	return err
 }
 
-// explainMisfit changes the hint of r if the key has the wrong mode or is malformed. The new hint names the function or the key
-// to use instead.
-func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse) {
+// explainWrongMode changes the hint of r if the key has the wrong mode. The new hint names the function to use instead.
+func explainWrongMode(r *boardpb.Result) {
 	// In a refusal for the wrong mode, Field is the mode that the key has.
 	writer := map[string]string{"shared": "typed.Mutate", "single": "typed.Mutate", "append": "typed.Append"}[r.Field]
 	if r.Code == boardpb.Code_CODE_WRONG_MODE && writer != "" {
 		r.Hint, r.HintWording = fmt.Sprintf("write %s with %s, or choose a key with another first segment", r.Key, writer), nil
 	}
-	key := r.MalformedKey
-	escaped := strings.Contains(key, `\`)
-	if r.Field != "key" || escaped || mend.Key(key) == key {
-		return
-	}
-	// The key is written in the style of another store, such as user:1. mend.Of looks for a key that would work.
-	if fix, found := mend.Of(ctx, b.board, mend.Call{Verb: mend.Verb(use.verb), Key: key, HasVersion: true}); found {
-		r.Hint, r.HintWording = b.onThisBoard(fmt.Sprintf("%s, so use %q%s", r.Hint, fix.Key, firstDeclare(fix))), nil
-	}
-}
-
-// firstDeclare returns the end of a hint that says which namespace to add first, or "" if the fix needs none.
-func firstDeclare(fix mend.Fix) string {
-	if fix.Pattern == "" {
-		return ""
-	}
-	return hint.Shell(hint.New("; an operator first adds the namespace with {board-settings $namespace}", fix.Pattern+":mode="+fix.Mode))
 }
 
 // onThisBoard makes the commands in some advice name the board, unless it is the default one.

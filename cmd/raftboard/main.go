@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -12,11 +13,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	_ "raftboard/cmd/raftboard/internal/firstgc" // it must act before main
-	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
@@ -61,6 +62,13 @@ func run(ctx context.Context, args []string) (err error) {
 		}
 		return cmp.Or(cli.RefuseDroppedValues(cmd, args), cli.RefuseFlagsInText(cmd, args))
 	}
+	var unknownFlag string
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
+			unknownFlag = unknown.GetSpecifiedName()
+		}
+		return manual.FlagError(cmd, err)
+	})
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.remote.Close()
@@ -70,13 +78,6 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	if ctx.Err() != nil && job.OwnStepDir().IsEnded() { // a wait has ended this job, which is no error of this command
 		return &exitcode.Silent{Status: exitcode.Interrupted}
-	}
-	line := &guess.Line{}
-	if cli.StringHint(args...) == "" { // any word may be a piece of a secret string
-		line = guess.Translate(root, args)
-	}
-	if line.Unknown != "" && a.console.Command == nil {
-		err = exitcode.Usagef(line.Hint(), "unknown command %q for %q", strings.TrimPrefix(line.Unknown, cmd.Name()+" "), cmd.CommandPath())
 	}
 	if a.console.Command == nil && exitcode.From(err) == exitcode.Other {
 		text := err.Error() // cobra's own: unknown command, arguments
@@ -89,9 +90,9 @@ func run(ctx context.Context, args []string) (err error) {
 		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
 	err = cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))
-	answered := a.suggest(ctx, line, err) || line.Unknown != "" || cli.StringHint(args...) != ""
+	answered := manual.Translation(cmd, unknownFlag) != "" || cli.StringHint(args...) != ""
 	if !answered && a.console.Command == nil && exitcode.From(err) == exitcode.Usage {
-		for _, choice := range manual.Choices(cmd, line.Stray) {
+		for _, choice := range manual.Choices(cmd, unknownFlag) {
 			a.console.Warn("%s", choice)
 		}
 	}

@@ -59,7 +59,6 @@ raftboard results 'claims/*'`,
 	root.SetOut(a.console.Stdout)
 	root.SetErr(a.console.Stderr)
 	a.g.Declare(root.PersistentFlags())
-	root.SetFlagErrorFunc(manual.FlagError)
 	root.AddCommand(slices.Concat(
 		data.Commands(a.g, a.console, a.remote), backlog.Commands(a.g, a.console, a.remote),
 		work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),

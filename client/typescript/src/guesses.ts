@@ -1,65 +1,30 @@
-// Helps a program that guesses wrongly at the shape of our objects, as with job.data for job.input. Plain JavaScript would silently
-// give it undefined or "[object Object]". The wrappers here make such a guess work, or throw and say what to write instead.
+// Stops a program that mistakes the shape of our objects, as with job.data for job.input. Plain JavaScript would silently give it
+// undefined or "[object Object]", and it would store a wrong result.
 import { inspect } from "node:util";
 import { ARRAY_METHODS, refusing, withHidden } from "./listing.js";
 import type { Session } from "./session.js";
 import type { Entry, Hits, Job } from "./types.js";
 
-/** BullMQ's and Python's names for the members of a job. */
-const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
-  ["data", "input"],
-  ["value", "input"],
-  ["payload", "input"],
-  ["id", "key"],
-  ["updateProgress", "progress"],
-  ["input_dir", "inputDir"],
-  ["output_dir", "outputDir"],
-  ["input_warnings", "inputWarnings"],
-  ["result_of", "resultOf"],
-  ["wait_for", "waitFor"],
-]);
-const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)", waitFor: "(name, keys)" };
-const PARK = 'import Permanent from "raftboard", and throw new Permanent("the reason") to park the item at once';
-const POSTPONE = 'import RetryAfter from "raftboard", and throw new RetryAfter(30_000) to put the item back';
-const BOARD_CALLS = ["post", "postTo", "postAndWait", "append", "set", "mutate", "search", "lock"];
-const WAIT_WORDS = ["wait", "waitForEvent", "waitForChildren", "moveToWaitingChildren", "getChildrenValues"];
-const SLEEP_WORDS = ["sleepUntil", "moveToDelayed"];
-const JOB_ADVICE = new Map<PropertyKey, string>([
-  ["attemptsMade", "write job.attempt - 1"],
-  ["attempts", "write job.attempt"],
-  ["name", "write job.key"],
-  ["complete", "return the result"],
-  ["ack", "return the result"],
-  ["fail", `throw an error to try again, or ${PARK}`],
-  ...BOARD_CALLS.map((name) => [name, `call it on the board, as in await board.${name}(…)`] as const),
-  ["spawn", "write await board.postTo(queue, value, { child: true })"],
-  ...WAIT_WORDS.map((name) => [name, 'write await job.waitFor("parts", keys)'] as const),
-  ...SLEEP_WORDS.map((name) => [name, 'write await job.sleep("pause", 60_000)'] as const),
-  ["park", PARK],
-  ["discard", PARK],
-  ["retry", POSTPONE],
-  ["release", POSTPONE],
-  ["attachments", "its files are in the directory job.inputDir"],
-  ["files", "its files are in the directory job.inputDir"],
-  ["attach", "write the files into job.outputDir"],
-]);
+/**
+ * What a job has in BullMQ or in our Python package, and what only the board has. Other unknown members stay undefined, because loggers
+ * and test frameworks look for members of their own on any object.
+ */
+const ABSENT_MEMBERS = new Set(
+  `data value payload id name attempts attemptsMade updateProgress input_dir output_dir input_warnings result_of wait_for attachments files
+  attach complete ack fail park discard retry release spawn wait waitForEvent waitForChildren moveToWaitingChildren getChildrenValues
+  sleepUntil moveToDelayed post postTo postAndWait append set mutate search lock`.split(/\s+/),
+);
+const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
 /** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
-export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => never, onHandle: () => void): Job<never> {
+export function guidedJob(job: Job<never>, _: Session, complain: (message: string) => never, onHandle: () => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
     if (name === "lease" || name === "grant") onHandle();
     if (name in job) return Reflect.get(job, name);
-    const meant = JOB_MEMBERS.get(name);
     if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");
-    if (typeof name === "string" && name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
-    if (JOB_ADVICE.has(name)) complain(`a job has no member ${String(name)}: ${JOB_ADVICE.get(name)}`);
-    if (meant) {
-      session.warnSeldom(
-        `job ${String(name)}`,
-        `job.${String(name)} has another name here: write job.${meant}${JOB_ARGUMENTS[meant] ?? ""}`,
-      );
-      return job[meant];
-    }
+    if (typeof name !== "string") return undefined;
+    if (name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
+    if (ABSENT_MEMBERS.has(name)) complain(`a job has no member ${name}: it has ${Object.keys(job).join(", ")}; ${WAYS_TO_END}`);
     return undefined;
   };
   return new Proxy<Job<never>>(job, { get });

@@ -1,14 +1,8 @@
 // Rewrites the hints of refusals. A node's hints name HTTP routes and headers, and the new ones name commands or the calls of this package.
-import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
-import type { Answer } from "./types.js";
-
-const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
 
 /** The example has a placeholder for the job's function. With a working function, it would complete real items if somebody pasted it. */
 export const exampleWorker = (pattern: string) => `board.work("${pattern}", yourFunction)`;
-
-const HASH_OF_URL = 'createHash("sha256").update(url).digest("hex").slice(0, 32)';
 
 export const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
 
@@ -72,63 +66,8 @@ export function withCommandsForRoom(error: RaftboardError, board: string): Raftb
   return withHint(error, `${look}; if the nodes have the room, raise the budget with \`raftboard node settings ${field}=SIZE\``);
 }
 
-/** Improves the hint of bad_key. It shows a valid spelling of a key such as Redis's "user:1", or the call that takes a pattern. */
-export function withValidKey(error: RaftboardError, method: string, path: string, body?: Answer): RaftboardError {
-  const [route, ...segments] = path.split("/");
-  const key = route === "items" ? (body?.key ?? body?.to) : segments.join("/");
-  if (typeof key !== "string") return error;
-  const [beforeUrl, url] = key.split(/[:/]?https?:\/\//);
-  if (url !== undefined) {
-    return withHint(error, `a key cannot hold a URL, so use node:crypto to write \`"${beforeUrl || "urls"}/" + ${HASH_OF_URL}\``);
-  }
-  // Colons become slashes, and other forbidden characters become hyphens. An @ stays only before a final version number.
-  const legal = key
-    .replace(/[:/]+/g, "/")
-    .replace(/^\//, "")
-    .replace(/@(?!\d+$)|[^\w.*/@-]/g, "-");
-  if (legal !== key) return withHint(error, `write "${legal}", because ${error.details.hint}`);
-  const pattern = key.endsWith("/") ? `${key}**` : key;
-  const calls: Answer = {
-    "GET keys": `await board.list("${key}")`,
-    "GET history": `await board.list("${key}")`,
-    "GET results": `for await (const row of board.results("${pattern}", { waitMs: Infinity })) console.log(row.result)`,
-    "DELETE keys": `await board.deleteAll("${pattern}")`,
-    "POST items": body?.key && `await board.postTo("${key}", value)`,
-  };
-  const call = /\*|\/$/.test(key) && calls[`${method} ${route}`];
-  return call ? withHint(error, `for a pattern, write \`${call}\``) : error;
-}
-
-/**
- * Improves the hint of undeclared_namespace. It shows how to declare the namespace. If the caller gave a queue's bare name
- * where a key or a pattern belongs, it also corrects the call, so that the next try does not fail for that.
- */
-export function withDeclaration(error: RaftboardError, board: string, path: string, namespaces?: Answer[]): RaftboardError {
-  const { key, add_namespace: suggested } = error.details;
-  const route = path.split("/")[0] ?? "";
-  const mode = MODE_OF_ROUTE[route] ?? "shared";
-  const namesQueue = mode === "leased" && !/[/*]/.test(key);
-  const meant = namesQueue ? `${key}/*` : key;
-  const reading = `for await (const row of board.results("${meant}")) console.log(row.result)`;
-  const calls: Answer = { items: `await board.postTo("${key}", value)`, results: reading, queue: reading };
-  const corrected = calls[route] ?? `await ${exampleWorker(meant)}`;
-  const correction = `the items of a queue lie below its name, so write \`${corrected}\``;
-  if (namesQueue && namespaces?.some((space) => matcher(space.pattern).test(meant))) return withHint(error, correction);
-
-  // Prefer the pattern that the node suggests, unless the node made it for a queue's bare name.
-  const pattern = (!namesQueue && suggested?.pattern) || (namespaces ? freePattern(meant, namespaces) : meant);
-  const setting = pattern.includes("*") ? `'${pattern}:mode=${mode}'` : `${pattern}:mode=${mode}`;
-  const flag = board === "default" ? "" : ` -b ${board}`;
-  const call = `await board.addNamespace("${pattern}", "${mode}")`;
-  const declare = `an operator declares it with \`${call}\`, or with \`raftboard board settings${flag} ${setting}\``;
-  return withHint(error, `${declare}; ${namesQueue ? correction : `\`raftboard schema${flag}\` shows the namespaces`}`);
-}
-
-/** Suggests the pattern of a new namespace for the key. It covers the key's siblings too, unless that would overlap a namespace. */
-function freePattern(key: string, namespaces: Answer[]): string {
-  const [head] = key.split("/");
-  if (head === key) return key;
-  const related = namespaces.map((space) => space.pattern).filter((pattern) => pattern.startsWith(`${head}/`));
-  if (!related.length) return `${head}/**`;
-  return related.join() === `${head}/*` ? `${head}/*/**` : key;
+/** Adds this package's call for the namespace that the node suggests, if it does. */
+export function withDeclaration(error: RaftboardError): RaftboardError {
+  const { hint, add_namespace: space } = error.details;
+  return space ? withHint(error, `${hint}; here, that is \`await board.addNamespace("${space.pattern}", "${space.mode}")\``) : error;
 }

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
-import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withValidKey } from "./hints.js";
+import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
@@ -198,12 +198,9 @@ export class Session {
       return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#inFlight.take(run));
     } catch (error) {
       if (!call.isAnyRoute && mayBeFromOlderNode(error)) throw withHint(error, NEEDS_NEWER_NODES);
-      if (hasCode(error, "bad_key")) throw withValidKey(error, method, path, call.body as Answer);
       if (path.startsWith("/")) throw error; // The hints below name this client's board, and such a path may be about another.
       if (hasCode(error, "limit_board_bytes", "limit_attachments")) throw withCommandsForRoom(error, this.board);
-      if (!hasCode(error, "undeclared_namespace") || !error.details.key) throw error;
-      const schema = await this.send("GET", "schema", { ...BEST_EFFORT, signal: call.signal }).catch(() => undefined);
-      throw withDeclaration(error, this.board, path, schema?.namespaces);
+      throw hasCode(error, "undeclared_namespace") ? withDeclaration(error) : error;
     }
   }
 

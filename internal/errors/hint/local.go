@@ -115,19 +115,3 @@ func (s Syntax) Unset(names ...string) string {
 func (s Syntax) AndThen(first, second string) string {
 	return s.Choose(first+" && "+second, first+"; if ($?) { "+second+" }")
 }
-
-// PrintLines is a command that prints each text as a line, for the start of a pipe.
-func (s Syntax) PrintLines(quotedWords ...string) string {
-	if s == POSIX {
-		return `printf '%s\n' ` + strings.Join(quotedWords, " ")
-	}
-	var texts []string
-	for _, word := range quotedWords {
-		// Without quotes, PowerShell would read the word as a command or a number.
-		if plainOnWindows.MatchString(word) {
-			word = s.SingleQuote(word)
-		}
-		texts = append(texts, word)
-	}
-	return strings.Join(texts, ", ")
-}

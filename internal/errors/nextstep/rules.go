@@ -27,6 +27,7 @@ const (
 	look       = "call {overview}"
 	waitAWhile = "Wait $seconds s, then " + again
 	askUser    = "Only your host or an operator can fix this. Tell your user, and once it is fixed, " + again
+	addByHTTP  = "an operator sends the member add_namespace to POST /namespaces"
 	lostLease  = "no_lease stale_lease lease_expired"
 	anyLease   = lostLease + " held done not_ready not_holder limit_leases"
 )
@@ -243,13 +244,16 @@ var rules = []rule{
 
 	// Keys that the board does not take.
 	{after: "undeclared_namespace", when: func(r refusal) bool { return postsToName(r) && r.mayDeclare(r.Key+"/") }, step: "choose_key",
-		shell: "post --to {word $key} gives each item a key of its own; the keys below {word $key} are {word $all_levels}"},
+		shell: "post --to {word $key} gives each item a key of its own; the keys below {word $key} are {word $all_levels}",
+		http:  "$key is the name of a queue: post to it, which gives each item a key of its own; its items are $all_levels"},
 	{after: "undeclared_namespace", when: postsToName, step: "choose_key",
-		shell: "post --to {word $key} gives each item a key of its own; an operator adds that queue with {board-settings $new_namespace}"},
+		shell: "post --to {word $key} gives each item a key of its own; an operator adds that queue with {board-settings $new_namespace}",
+		http:  "post to $key as a queue, which gives each item a key of its own; " + addByHTTP},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return ofPlainKey(r) && !strings.Contains(r.Key, "/") && r.mayDeclare(r.Key+"/") }, step: "choose_key",
-		shell: "{schema} shows the namespaces; {word $key} is a single key, and the keys below it are {word $all_levels}"},
+		say: "{schema} shows the namespaces; {word $key} is a single key, and the keys below it are {word $all_levels}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return r.newNamespace() != "" }, step: "choose_key",
-		shell: "{schema} shows the namespaces, where * is one level and ** is all; an operator adds one with {board-settings $new_namespace}"},
+		shell: "{schema} shows the namespaces, where * is one level and ** is all; an operator adds one with {board-settings $new_namespace}",
+		http:  "{schema} shows the namespaces, where * is one level and ** is all; " + addByHTTP},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return strings.Count(r.Key, "/") > 1 && r.mayDeclare(r.argument("$one_level")) }, step: "choose_key",
 		shell: "{schema} shows the namespaces; {word $one_level} covers one level, and only {word $all_levels} covers all",
 		http:  "{schema} shows the namespaces; {word $one_level} covers one level, and only {word $all_levels} covers all; an operator adds one with {board-settings}",
@@ -316,6 +320,10 @@ var rules = []rule{
 	{after: "bad_path", when: fieldPrefix("watch/"), step: "correct_input",
 		shell: "files are below /shared_memory; of other things the kind is named: 'kv:facts/*', lease:claims/a, phase:ID, desk:NAME"},
 	{after: "bad_key", when: both(verb("claim", "run"), namesPattern), step: "correct_input", shell: "to take any one item of a pattern, give it to --next"},
+	{after: "bad_key", when: namesPattern, step: "correct_input", shell: "this takes one key, and no pattern; {list} shows the keys",
+		http: "this takes one key, and no pattern; GET /keys?pattern= lists the keys that match"},
+	{after: "bad_key", when: func(r refusal) bool { return strings.Contains(r.MalformedKey, "://") }, step: "correct_input",
+		say: "a key cannot hold a URL, so end it in the URL's hash, and put the URL into the value"},
 	{after: "bad_key bad_path", step: "correct_input", tool: "Use parts of A-Z a-z 0-9 . _ - joined by / (for a file, up to 8 after /shared_memory/), and " + again},
 	{after: "too_large", when: func(r refusal) bool { return r.Outcome == boardpb.Outcome_OUTCOME_OK }, step: "check_outcome",
 		tool: "It was done, and only the answer is too large. To check, " + look},

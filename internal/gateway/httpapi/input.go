@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"raftboard/internal/errors/meant"
 )
 
 // An input describes the struct that a route decodes its request into. Each field has one of these tags:
@@ -129,6 +131,9 @@ func unknownName(kind, name string, known, misplaced []field, move string) error
 		}
 	}
 	hint := "use one of: " + strings.Join(names, ", ")
+	if near := slices.IndexFunc(names, func(ours string) bool { return meant.IsTypo(name, ours) }); near >= 0 {
+		hint = "did you mean " + names[near] + "? " + hint
+	}
 	if indexOf(misplaced, name) >= 0 {
 		hint = move
 	} else if len(known) == 0 {

@@ -5,8 +5,8 @@ import "testing"
 func TestARemovedNameIsRefusedWithItsReplacement(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
-		c.call(404, "POST /items/reopen", `{"key":"claims/a"}`).want(`{"try_note":"~POST /items/retry with \"status\":\"done\""}`)
-		c.call(404, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"try_note":"~POST /items/retry with \"status\":\"parked\""}`)
+		c.call(404, "POST /items/reopen", `{"key":"claims/a"}`).want(`{"hint":"~POST /items/retry with \"status\":\"done\""}`)
+		c.call(404, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"hint":"~unpark: POST /items/retry"}`)
 		for _, member := range []string{`"backs_off_alone":true`, `"policy":{"ride_out_ms":0}`} {
 			body := `{"nonce":"n","process":{"host":"h","worker_id":"w","pattern":"claims/*",` + member + `}}`
 			c.call(400, "POST /loops", body).want(`{"hint":"~retry_for_ms"}`)

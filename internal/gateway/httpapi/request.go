@@ -11,6 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/meant"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/format/jsonform"
@@ -205,7 +206,14 @@ func (q *request) sendProblem(err error) {
 		status = e.status
 	}
 	partial, _ := errors.AsType[partialError](err)
-	problem.WriteWith(q.w, q.call(), status, res, append(q.correction(res), partial.changes...))
+	call, more := q.call(), partial.changes
+	if namespace := q.explainUndeclared(&call, res); namespace != nil {
+		more.Add("add_namespace", namespace)
+	}
+	if res.GetCode() == boardpb.Code_CODE_BAD_REQUEST && isForm(q.r) && !IsUpload(q.r) {
+		res.Hint = "no route takes a form; " + meant.UploadSteps
+	}
+	problem.WriteWith(q.w, call, status, res, more)
 }
 
 // call describes the request to the rules that choose a next step.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
 )
@@ -117,18 +116,17 @@ func (a *api) methodsOf(segments []string) (methods []string) {
 // to mean that a record is absent.
 func (a *api) refuseUnrouted(w http.ResponseWriter, r *http.Request, segments []string) {
 	res := &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST}
-	correction := (&request{r: r, api: a, segments: segments}).correction(res)
 	if allowed := strings.Join(a.methodsOf(segments), ", "); allowed != "" {
 		w.Header().Set("Allow", allowed)
 		res.Field, res.Message, res.Hint = "method", fmt.Sprintf("this route does not take %.20s", r.Method), "use one of: "+allowed
-		problem.WriteWith(w, nextstep.Call{}, http.StatusMethodNotAllowed, res, correction)
+		problem.WriteStatus(w, http.StatusMethodNotAllowed, res)
 		return
 	}
-	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), everydayRoutes
+	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), a.routeHint(segments)
 	// The segments of the same path without empty ones. The first stays empty, because a path begins with a slash.
 	tidy := append([]string{""}, slices.DeleteFunc(segments, func(s string) bool { return s == "" })...)
 	if len(a.methodsOf(tidy)) > 0 {
 		res.Hint = "remove the doubled or trailing slash"
 	}
-	problem.WriteWith(w, nextstep.Call{}, http.StatusNotFound, res, correction)
+	problem.WriteStatus(w, http.StatusNotFound, res)
 }

@@ -149,5 +149,5 @@ _uncaught.mark_uncaught_permanent()
 if not _typing.TYPE_CHECKING:  # A type checker that saw this function would accept every name.
 
     def __getattr__(name):
-        advice = _guesses.attribute_advice(name, ["raftboard"], __all__, None)
+        advice = _guesses.attribute_advice(name, __all__, None)
         raise AttributeError(f"module 'raftboard' has no attribute {name!r}: {advice}")

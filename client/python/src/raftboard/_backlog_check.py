@@ -11,7 +11,6 @@ from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
 from ._errors import Error, Forbidden, NotFound, RateLimited, Unavailable
-from ._hints import declaring_advice
 from ._patterns import compile_pattern, may_overlap
 from ._records import Object
 from ._request import get
@@ -68,12 +67,10 @@ def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
         if not namespace or namespace["mode"] != "leased":
             leased = ", ".join(each["pattern"] for _, each in namespaces if each["mode"] == "leased") or "none"
-            declaring = client._for_caller(declaring_advice(key, "leased", board["namespaces"])) if "/" in key else ""
-            adding = declaring or "add one: see `raftboard board settings --help`"
             raise Error.make(
                 "wrong_mode" if namespace else "undeclared_namespace",
                 f"{key} is in no leased namespace of the board, {NOTHING_POSTED}",
-                f"use keys in a leased namespace ({leased}), or {adding}",
+                f"use keys in a leased namespace ({leased}), or add one with board.add_namespace(pattern, 'leased')",
                 key=key,
             )
         if size > (limit := namespace.get("max_value_bytes") or board["max_value_bytes"]):

@@ -27,7 +27,7 @@ def _with_parameters_of(constructor: Callable[P, Client]) -> Callable[[Callable[
 
 
 def _make(kind: type[C], called: str, args: tuple[Any, ...], options: dict[str, Any]) -> C:
-    check_arguments(called, inspect.signature(Client), args, options, kind._is_async)
+    check_arguments(called, inspect.signature(Client), args, options)
     board = kind.__new__(kind)
     Client.__init__(board, *args, **options)  # The constructor of `kind` itself only names these functions.
     return board

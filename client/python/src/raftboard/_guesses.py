@@ -1,4 +1,4 @@
-"""Raises the usual exception for an attribute or argument that does not exist, with advice on what to write instead."""
+"""Raises the usual exception for an attribute or argument that does not exist, and names those that do."""
 
 import inspect
 from collections.abc import Callable, Iterable, Mapping
@@ -8,8 +8,6 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 
 from ._engine import Coro, T
-from ._guess_words import ATTRIBUTES, EVERYDAY_CALLS, KEYWORDS, SYNONYMS
-from ._snippets import for_caller
 
 P = ParamSpec("P")
 C = TypeVar("C", bound=type)
@@ -17,24 +15,36 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 MAX_LISTED = 40
 _DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_timeout"))
+_EVERYDAY_CALLS = (
+    "get(key), set(key, value), mutate(key, function), append(key, value), entries(pattern), delete_all(pattern), "
+    "watch(pattern), search(text), lock(name), post_to(queue, value), post_and_wait(queue, value), "
+    "work(queue, function), claim(queue), results(queue), counts(queue) and retry(key)"
+)
+# The keywords of release 0.6.0 that are gone.
+_REMOVED = {
+    "ride_out": "pass retry_for=1800 to keep trying through an outage of 30 minutes, or leave it out",
+    "back_off_alone": "pass retry_for=1800 to keep trying through an outage of 30 minutes, or leave it out",
+    "strict": "leave it out, because every refusal raises",
+}
 
 
-def _look_up(word: str, tables: Iterable[Mapping[str, str]]) -> str:
-    """Return the first advice for a word, or "". Each key of a table lists words, separated by spaces."""
-    return next((advice for table in tables for words, advice in table.items() if word in words.split()), "")
-
-
-def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str], holder: object) -> str:
-    """Advise on the attribute `name`, which `holder` lacks. `owners` are the keys to try in ATTRIBUTES."""
-    if advice := _look_up(name, (ATTRIBUTES.get(owner, {}) for owner in owners)):
-        return advice
+def attribute_advice(name: str, members: Iterable[str], holder: object) -> str:
+    """Advise on the attribute `name`, which `holder` lacks."""
     public = [member for member in members if not member.startswith("_")]
     if len(public) <= MAX_LISTED:
         return f"it has {', '.join(public)}" if public else "enter it with a `with` statement, and use what that gives"
     similar = get_close_matches(name, public)
     calls = (_as_call(member, inspect.getattr_static(holder, member, None)) for member in similar)
-    nearest = f"the nearest names are {', '.join(calls)}; " if similar else ""
-    return f"{nearest}a board's everyday calls are {EVERYDAY_CALLS}, and help(raftboard.Board) lists all"
+    nearest = f"did you mean {' or '.join(calls)}? " if similar else ""
+    return f"{nearest}{_ways_on(holder, public)}"
+
+
+def _ways_on(holder: object, public: list[str]) -> str:
+    if holder is None:  # The package itself lacks the name.
+        return "begin with `board = raftboard.connect()`; help(raftboard) lists all names"
+    if "post_to" in public:
+        return f"a board's everyday calls are {_EVERYDAY_CALLS}, and help(raftboard.Board) lists all"
+    return f"it has {', '.join(public)}"
 
 
 def _as_call(name: str, member: object) -> str:
@@ -49,8 +59,6 @@ def _as_call(name: str, member: object) -> str:
 class Guiding:
     """A base class that adds advice to an AttributeError. The attribute stays missing for `hasattr` and `dir`."""
 
-    _is_async = False
-
     if not TYPE_CHECKING:  # A type checker that saw this method would accept every attribute.
 
         def __getattr__(self, name):
@@ -59,19 +67,14 @@ class Guiding:
             # In both cases the plain lookup raises the right error.
             if name.startswith("_") or hasattr(kind, name):
                 return object.__getattribute__(self, name)
-            advice = attribute_advice(name, (base.__name__ for base in kind.__mro__), dir(self), self)
-            message = f"{kind.__name__!r} object has no attribute {name!r}: {for_caller(advice, self._is_async)}"
+            message = f"{kind.__name__!r} object has no attribute {name!r}: {attribute_advice(name, dir(self), self)}"
             raise AttributeError(message, name=None, obj=self)  # With a name, Python would add a guess of its own.
 
 
-def _keyword_advice(method: str, keyword: str, parameters: Mapping[str, object]) -> str:
-    """Return the advice for an unknown keyword, or "". A key of KEYWORDS lists methods, and "" stands for all."""
-    if advice := _look_up(keyword, [KEYWORDS.get(method, {})]):
-        return advice
-    for parameter, words in SYNONYMS.items():
-        if parameter in parameters and keyword in words.split():
-            return f"use {parameter}= instead"
-    return _look_up(keyword, (table for methods, table in KEYWORDS.items() if not methods or method in methods.split()))
+def _keyword_advice(keyword: str, parameters: Iterable[str]) -> str:
+    if keyword in _REMOVED:
+        return _REMOVED[keyword]
+    return "".join(f"did you mean {near}=?" for near in get_close_matches(keyword, parameters, n=1, cutoff=0.8))
 
 
 def _usage(method: str, signature: inspect.Signature) -> str:
@@ -80,28 +83,24 @@ def _usage(method: str, signature: inspect.Signature) -> str:
 
 
 def check_arguments(
-    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
+    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any]
 ) -> None:
-    _check_signature(method, signature, args, options, is_async)
+    _check_signature(method, signature, args, options)
     _check_durations(signature.parameters, options)
 
 
 def _check_signature(
-    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
+    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any]
 ) -> None:
     parameters = signature.parameters
     try:
         signature.bind(*args, **options)
     except TypeError as error:
         unknown = [name for name in options if name not in parameters and method != "request"]
-        if method == "get" and len(args) == 2:  # The caller has passed a default, as for dict.get.
-            unknown.append("default")
         # The dict drops repeated advice. If no keyword is unknown, the name "" yields the method's usage.
-        advice = dict.fromkeys(
-            _keyword_advice(method, name, parameters) or _usage(method, signature) for name in unknown or [""]
-        )
+        advice = dict.fromkeys(_keyword_advice(name, parameters) or _usage(method, signature) for name in unknown or [""])
         problem = f"{method}() takes no {' or '.join(map(repr, unknown))}" if unknown else f"{method}(): {error}"
-        raise TypeError(f"{problem}: {for_caller('; '.join(advice), is_async)}") from None
+        raise TypeError(f"{problem}: {'; '.join(advice)}") from None
 
 
 def _check_durations(parameters: Mapping[str, inspect.Parameter], options: Mapping[str, Any]) -> None:
@@ -125,7 +124,7 @@ def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
         try:
             running = method(*args, **options)
         except TypeError:
-            _check_signature(method.__name__, signature, args[1:], options, is_async=False)
+            _check_signature(method.__name__, signature, args[1:], options)
             raise
         return await running
 
@@ -145,7 +144,7 @@ def checking_arguments(method: F) -> F:
     signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
 
     def call(board: Any, /, *args: Any, **options: Any) -> Any:
-        check_arguments(method.__name__, signature, args, options, board._config.is_async)
+        check_arguments(method.__name__, signature, args, options)
         return method(board, *args, **options)
 
     async def call_async(board: Any, /, *args: Any, **options: Any) -> Any:

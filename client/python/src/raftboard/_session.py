@@ -21,7 +21,7 @@ from ._connection import NotANode, Response
 from ._ended_leases import EndedLeases
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
-from ._hints import is_about_name, name_commands_for_room, name_hint, python_hint
+from ._hints import name_commands_for_room, python_hint
 from ._http import ClientRefused, Node
 from ._lanes import Lane
 from ._lean_grants import announced_leases, restore_values
@@ -144,7 +144,7 @@ class Session:
             await self._refuse_old_node(request, answer)
             if not request.path.startswith("/"):  # A path from the root may be about another board.
                 name_commands_for_room(answer, self.config.board)
-            answer["hint"] = for_caller(await self._hint(answer, request), self.config.is_async)
+            answer["hint"] = for_caller(python_hint(answer, request), self.config.is_async)
             raise refusal(answer)
         return answer
 
@@ -163,13 +163,6 @@ class Session:
         except Error as error:
             if error.code == "not_active":
                 raise
-
-    async def _hint(self, problem: Object, request: Request) -> str:
-        if is_about_name(problem, request):
-            with suppress(Error):  # The caller must get the refusal of its own request.
-                if hint := name_hint(problem, request, (await self.send(get("schema")))["namespaces"]):
-                    return hint
-        return python_hint(problem, request)
 
     async def _ask_for_ended_leases(self, handles: list[str]) -> Object:
         """Ask which leases have ended.

@@ -56,7 +56,7 @@ func (m *mutation) change(ctx context.Context, old []byte) ([]byte, error) {
 	was := typeOf(old)
 	if m.text {
 		if was != stringType && was != nullType {
-			return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, unwritten+"it is "+was+", which --text would turn into a string", m.lineWithText(false))
+			return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, unwritten+"it is "+was+", which --text would turn into a string", "leave out --text")
 		}
 		input = render.Raw(old).Text()
 	}

@@ -67,21 +67,6 @@ func (c Command) optionsEndBefore(i int) bool {
 	return slices.Contains(c.Argv[min(programOf(c.Argv), i):i], "--")
 }
 
-// AllowingDash returns the command with the -- that lets an input begin with a dash.
-func (c Command) AllowingDash() Command {
-	first := slices.Index(c.Argv, c.Placeholder)
-	if s, is := c.shellCode(); is && first > s.at+1 {
-		// In "sh -c CODE NAME {}", the -- replaces NAME and so becomes $0. As an additional argument it would become $1.
-		return c.with(c.Argv[:s.at+1], []string{"--"}, c.Argv[s.at+2:])
-	}
-	return c.with(c.Argv[:first], []string{"--"}, c.Argv[first:])
-}
-
-// with returns a command that has the same placeholder, and the joined parts as its Argv.
-func (c Command) with(parts ...[]string) Command {
-	return Command{Argv: slices.Concat(parts...), Placeholder: c.Placeholder}
-}
-
 // mentions tells whether any of the words contains the placeholder.
 func (c Command) mentions(words ...string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, c.Placeholder) })

@@ -3,24 +3,23 @@ package itemarg
 import (
 	"encoding/json"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/system/lazyregexp"
 )
 
 // This file finds commands that may run, but probably do not get the item's input, such as one with {} but without -I.
 // Those in refusals.go would do harm with it.
 
-// Each pattern is a constant: the first four match what people write in a command where they want the item's input, one of its fields or
+// Each pattern is a constant: the first three match what people write in a command where they want the item's input, one of its fields or
 // its key. usesBraces matches the programs that have their own use for braces.
 var (
-	inputWord   = lazyregexp.New(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
-	fieldWord   = lazyregexp.New(`^\{(\.\w+)+\}$`)
-	fieldInWord = lazyregexp.New(`\{(\.\w+)+\}`)
-	keyWord     = lazyregexp.New(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
-	usesBraces  = lazyregexp.New(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
+	inputWord  = lazyregexp.New(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
+	fieldWord  = lazyregexp.New(`^\{(\.\w+)+\}$`)
+	keyWord    = lazyregexp.New(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
+	usesBraces = lazyregexp.New(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
 
 // emptyMember is a constant: an empty object as the value of a JSON member, such as a script may contain.
@@ -39,9 +38,7 @@ func (c Command) Doubt() *Mistake {
 	if readsArguments {
 		return nil
 	}
-	return &Mistake{Cause: "the script never reads its arguments, so it does not get the input",
-		Advice: `write "$1" in it, and single quotes around it`, IsExample: true,
-		Fix: c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder})}
+	return &Mistake{"the script never reads its arguments, so it does not get the input", s.wayToPass(c.Placeholder)}
 }
 
 // scriptLacksArgument tells whether the command runs a shell script that reads $1, and gives it none.
@@ -57,51 +54,27 @@ func (c Command) scriptLacksArgument() bool {
 // doubtWithoutFlag is Doubt for a command without -I, the flag that names a placeholder for the input.
 func (c Command) doubtWithoutFlag() *Mistake {
 	if word := c.strayPlaceholder(); word != "" {
-		return suggestFlag(fmt.Sprintf("without -I, the command gets %s as it is", word), Command{Argv: c.Argv, Placeholder: word})
+		return Command{c.Argv, word}.lacksFlag(fmt.Sprintf("without -I, the command gets %s as it is", word))
 	}
 	if c.scriptLacksArgument() {
-		return suggestFlag("the script gets no argument, so its $1 is empty", Command{Argv: c.Argv, Placeholder: Usual}.withInput())
+		return Command{c.Argv, Usual}.lacksFlag("the script gets no argument, so its $1 is empty")
 	}
 	line := strings.Join(c.Argv, " ")
-	if i := slices.IndexFunc(c.Argv, fieldWord.MatchString); i >= 0 && !usesBraces.MatchString(line) {
-		word := c.Argv[i]
-		if runtime.GOOS == "windows" {
-			return c.withoutShell(word, "let a program of yours read the input's JSON on standard input")
-		}
-		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass a field of the input, use jq",
-			Fix: c.with([]string{"sh", "-c", scriptWithFields(c.Argv)})}
+	if usesBraces.MatchString(line) {
+		return nil
+	}
+	if i := slices.IndexFunc(c.Argv, fieldWord.MatchString); i >= 0 {
+		return &Mistake{fmt.Sprintf("the command gets %s as it is", c.Argv[i]), byShell(
+			`take a field of the input with jq, as in: sh -c 'PROGRAM "$(jq -r .FIELD)"'`, "let a program of yours read the input's JSON on standard input")}
 	}
 	// A word such as $RAFTBOARD_KEY may work if a shell or another interpreter reads it.
 	joiner, _ := joinedFrom(c.Argv)
 	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
-	if word := keyWord.FindString(line); word != "" && !isInterpreted && !usesBraces.MatchString(line) {
-		if runtime.GOOS == "windows" {
-			return c.withoutShell(word, "let a program of yours read the variable RAFTBOARD_KEY")
-		}
-		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass the item's key, use a shell",
-			Fix: c.with([]string{"sh", "-c", asScript(c.Argv, word, "RAFTBOARD_KEY")})}
+	if word := keyWord.FindString(line); word != "" && !isInterpreted {
+		return &Mistake{fmt.Sprintf("the command gets %s as it is", word), byShell(
+			`pass the item's key with a shell, as in: sh -c 'PROGRAM "$RAFTBOARD_KEY"'`, "let a program of yours read the variable RAFTBOARD_KEY")}
 	}
 	return nil
-}
-
-// withoutShell returns a Mistake whose fix is a program of the user's own. It is for Windows, whose cmd cannot put a text in place of a
-// word without interpreting it.
-func (c Command) withoutShell(word, advice string) *Mistake {
-	return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: advice, Fix: c.with([]string{"PROGRAM"})}
-}
-
-// scriptWithFields turns a command such as "mv {.a} out/{.b}" into a script that takes each field from standard input.
-func scriptWithFields(argv []string) string {
-	script := "input=$(cat)"
-	var pairs []string // each field, followed by the name of its variable
-	for _, field := range fieldInWord.FindAllString(strings.Join(argv, " "), -1) {
-		if !slices.Contains(pairs, field) {
-			name := fmt.Sprint("field", len(pairs)/2+1)
-			script += fmt.Sprintf(` && %s=$(printf %%s "$input" | jq -r %s)`, name, strings.Trim(field, "{}"))
-			pairs = append(pairs, field, name)
-		}
-	}
-	return script + " && " + asScript(argv, pairs...)
 }
 
 // argumentsOnly is a constant: the programs that people give to xargs, and that read standard input only if an argument says so.
@@ -120,8 +93,7 @@ func (c Command) UnreadInput(pattern string) *Mistake {
 	if getsInput || !strings.Contains(pattern, "*") {
 		return nil
 	}
-	return &Mistake{Cause: name + " does not read standard input, so it does the same for every item",
-		Advice: "to add the item's input as the last argument", Fix: Command{Argv: c.Argv, Placeholder: Usual}.withInput()}
+	return Command{c.Argv, Usual}.lacksFlag(name + " does not read standard input, so it does the same for every item")
 }
 
 // HasOperand tells whether the program gets an argument that is no option. With one, a command such as "curl URL" may be complete
@@ -130,15 +102,17 @@ func (c Command) HasOperand() bool {
 	return slices.ContainsFunc(c.Argv[programOf(c.Argv)+1:], func(word string) bool { return !strings.HasPrefix(word, "-") })
 }
 
-// suggestFlag returns a Mistake that proposes fix, a command with -I. If fix would itself be refused, the Mistake takes its advice from
-// that refusal.
-func suggestFlag(cause string, fix Command) *Mistake {
-	m := fix.Refusal("")
-	if m == nil {
-		m = &Mistake{Advice: "to pass the item's input there", Fix: fix}
+// lacksFlag advises -I with c's placeholder. If the command would then be refused, it also gives that refusal's advice.
+func (c Command) lacksFlag(cause string) *Mistake {
+	advice := "add -I " + hint.Quote(c.Placeholder) + " before --"
+	switch next := c.Refusal(""); {
+	case next == nil:
+	case next.Advice == readStdin:
+		advice = "let the program read the input on standard input"
+	default:
+		advice += "; " + next.Advice
 	}
-	m.Cause = cause
-	return m
+	return &Mistake{cause, advice}
 }
 
 // strayPlaceholder returns a word that seems to stand for the input, such as {}, or "". It ignores braces that are a part of JSON, or of

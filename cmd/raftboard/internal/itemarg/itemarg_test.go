@@ -1,13 +1,9 @@
 package itemarg
 
 import (
-	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-
-	"raftboard/internal/testing/needs"
 )
 
 // command splits a line at its spaces. A ~ stands for a space inside an argument.
@@ -19,7 +15,7 @@ func command(line, placeholder string) Command {
 	return Command{Argv: argv, Placeholder: placeholder}
 }
 
-func TestACommandThatWouldRunOrMissItsInputIsRefusedAndItsFixIsNot(t *testing.T) {
+func TestACommandThatWouldRunOrMissItsInputIsRefused(t *testing.T) {
 	for cause, lines := range map[string][]string{
 		"the program": {"{}", "./{}.sh", "env A=1 {}", "env -S echo~{}", "timeout -s KILL 5 {}", "sudo -Eu ann nice -n 3 {} x", "flock f -c {}"},
 		"the script": {"sh -c {}", "sh {}", "/bin/bash -lc echo~{}", "sh -ec {}", "sh -c -e -- {}", "bash -euo pipefail -c {}", "bash +x -c {}",
@@ -32,12 +28,8 @@ func TestACommandThatWouldRunOrMissItsInputIsRefusedAndItsFixIsNot(t *testing.T)
 		"becomes $0":      {"sh -c echo~$1 {}"},
 	} {
 		for _, line := range lines {
-			m := command(line, Usual).Refusal("")
-			switch {
-			case m == nil || !strings.Contains(m.Cause, cause):
+			if m := command(line, Usual).Refusal(""); m == nil || !strings.Contains(m.Cause, cause) || m.Advice == "" {
 				t.Errorf("%s: got %+v, want %q", line, m, cause)
-			case m.Fix.Doubt() != nil, !m.Stdin && m.Fix.Refusal("") != nil:
-				t.Errorf("%s: the fix %q needs another", line, m.Fix.Argv)
 			}
 		}
 	}
@@ -52,35 +44,6 @@ func TestACommandThatTakesItsInputAsDataIsAccepted(t *testing.T) {
 		"sed -n 1p {}", "ssh {} uptime", "sudo -u {} id", "timeout 5 env A=1 convert {}", "pwsh -File a.ps1 {}"} {
 		if c := command(line, Usual); c.Refusal("") != nil || c.Doubt() != nil {
 			t.Errorf("%s: %+v, %+v", line, c.Refusal(""), c.Doubt())
-		}
-	}
-}
-
-func TestAFixPassesAnAwkwardInputUnchanged(t *testing.T) {
-	needs.Unix(t, "these fixes are scripts for sh")
-	const input = `it's  "$(echo x)"; *`
-	for line, want := range map[string]string{
-		"echo {}.png $x":             "{}.png $x",
-		`sh -c echo~{}~"a{}b"~'c{}'`: "{} a{}b c{}",
-		`sh -c echo~"$(echo~{})"`:    "{}",
-		"sh -c echo~$1~{} sh first":  "first {}",
-	} {
-		argv, err := command(line, Usual).Refusal("").Fix.Filler()([]byte(strconv.Quote(input)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		out, err := exec.Command(argv[0], argv[1:]...).Output()
-		if err != nil || string(out) != strings.ReplaceAll(want, Usual, input)+"\n" {
-			t.Errorf("%s: %q printed %q, %v", line, argv, out, err)
-		}
-	}
-}
-
-func TestAFixThatLosesTheCallersCodeHasABlank(t *testing.T) {
-	for _, line := range []string{"{}", "sh -c eval~echo~{}", `sh -c true;sh~-c~"echo~{}"`, "env sh -ec {}", "fish -c {}", "python -c f({})",
-		"node -e {}", "perl -e {}", "ruby -e {}", "php -r {}", "awk {}", "sed s/a/{}/"} {
-		if m := command(line, Usual).Refusal(""); !m.IsExample || !m.Fix.HasBlank() {
-			t.Errorf("%s: %+v", line, m)
 		}
 	}
 }
@@ -129,8 +92,6 @@ func TestAProgramThatReadsOnlyItsArgumentsIsRefused(t *testing.T) {
 			m := command(line, "").UnreadInput("q/*")
 			if (m != nil) != want {
 				t.Errorf("%s: %+v", line, m)
-			} else if want && m.Fix.UnreadInput("q/*") != nil {
-				t.Errorf("%s: the fix %q needs another", line, m.Fix.Argv)
 			}
 		}
 	}

@@ -92,36 +92,32 @@ func programOf(argv []string) (program int) {
 // language describes an interpreter. Its first operand is its script: either code, or the name of a file.
 type language struct {
 	syntax
-	shell    bool     // a POSIX shell
-	inline   string   // matches an option that announces code
-	attached string   // matches an option that contains the script
-	repeats  bool     // more code may follow the first
-	example  []string // the arguments of a safe call, in which Blank stands for code that reads the next argument
+	shell    bool   // a POSIX shell
+	inline   string // matches an option that announces code
+	attached string // matches an option that contains the script
+	repeats  bool   // more code may follow the first
+	argument string // how its code reads the first argument
 }
 
 func languageOf(program string) (language, bool) {
 	switch nameOf(program) {
 	case "sh", "bash", "dash", "ash", "zsh", "ksh", "mksh":
-		return language{syntax: syntax{short: "oO", long: "--rcfile --init-file"}, shell: true, inline: `-[a-zA-Z]*c[a-zA-Z]*`,
-			example: []string{"-c", Blank + ` "$1"`, "sh"}}, true
+		return language{syntax: syntax{short: "oO", long: "--rcfile --init-file"}, shell: true, inline: `-[a-zA-Z]*c[a-zA-Z]*`, argument: `"$1"`}, true
 	case "fish", "csh", "tcsh":
-		return language{inline: `-[a-z]*c|--command`, example: []string{"-c", Blank + ` "$argv[1]"`}}, true
+		return language{inline: `-[a-z]*c|--command`, argument: `"$argv[1]"`}, true
 	case "python", "pypy", "py":
-		return language{syntax: syntax{short: "WX"}, inline: `-[a-zA-Z]*c`, attached: `-[cm].+`,
-			example: []string{"-c", "import sys; item = sys.argv[1]; " + Blank}}, true
+		return language{syntax: syntax{short: "WX"}, inline: `-[a-zA-Z]*c`, attached: `-[cm].+`, argument: "sys.argv[1]"}, true
 	case "node", "nodejs", "bun", "tsx":
 		return language{syntax: syntax{short: "rC", long: "--require --import --loader --input-type --env-file"}, repeats: true,
-			inline: `-e|-p|-pe|--eval|--print`, attached: `--eval=.+`, example: []string{"-e", "const item = process.argv[1]; " + Blank}}, true
+			inline: `-e|-p|-pe|--eval|--print`, attached: `--eval=.+`, argument: "process.argv[1]"}, true
 	case "perl":
-		return language{syntax: syntax{short: "I"}, inline: `-[0-9a-z]*[eE]`, attached: `-[lnpw]*[eE].+`, repeats: true,
-			example: []string{"-e", "my $item = $ARGV[0]; " + Blank}}, true
+		return language{syntax: syntax{short: "I"}, inline: `-[0-9a-z]*[eE]`, attached: `-[lnpw]*[eE].+`, repeats: true, argument: "$ARGV[0]"}, true
 	case "ruby":
-		return language{syntax: syntax{short: "IrC"}, inline: `-[a-z]*e`, attached: `-[lnpw]*e.+`, repeats: true,
-			example: []string{"-e", "item = ARGV[0]; " + Blank}}, true
+		return language{syntax: syntax{short: "IrC"}, inline: `-[a-z]*e`, attached: `-[lnpw]*e.+`, repeats: true, argument: "ARGV[0]"}, true
 	case "php":
-		return language{syntax: syntax{short: "cd"}, inline: `-r`, example: []string{"-r", "$item = $argv[1]; " + Blank}}, true
+		return language{syntax: syntax{short: "cd"}, inline: `-r`, argument: "$argv[1]"}, true
 	case "awk", "gawk", "mawk":
-		return language{syntax: syntax{short: "Fv"}, inline: `-e|-f`, repeats: true, example: []string{"BEGIN { item = ARGV[1]; " + Blank + " }"}}, true
+		return language{syntax: syntax{short: "Fv"}, inline: `-e|-f`, repeats: true, argument: "ARGV[1]"}, true
 	case "sed", "lua", "rscript", "julia", "osascript":
 		return language{inline: `-[a-zA-Z]*e|-f|--expression`, attached: `--(expression|file)=.+`, repeats: true}, true
 	}

@@ -12,15 +12,15 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/errors/mend"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/errors/meant"
 )
 
 // UsageHint returns the hint for a wrong command line. It suggests the command that the user meant, or shows how to call cmd.
 func UsageHint(cmd *cobra.Command, args []string) string {
-	if hint := cli.StringHint(args...); hint != "" {
-		return hint
+	if advice := cmp.Or(cli.StringHint(args...), Translation(cmd, "")); advice != "" {
+		return advice
 	}
 	if !cmd.HasSubCommands() {
 		// bash turns KEY {"a":1,"b":2} into KEY a:1 b:2.
@@ -38,8 +38,8 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 	if !cmd.HasParent() && slices.Contains(args, "join") {
 		return "raftboard serve --join STRING joins a cluster; raftboard invite --node prints the string on one of its nodes"
 	}
-	if meant := meantCommand(cmd, strings.ToLower(cli.First(cmd.Flags().Args()))); meant != nil {
-		return meant.CommandPath() + "?"
+	if near := meantCommand(cmd, strings.ToLower(cli.First(cmd.Flags().Args()))); near != nil {
+		return near.CommandPath() + "?"
 	}
 	if plural := pluralOf(cmd); plural != nil {
 		return plural.CommandPath() + "?"
@@ -47,14 +47,46 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 	return cmd.CommandPath() + " --help"
 }
 
+// Translation gives our counterpart of another tool's word, or "". That word is the unknown command after cmd, or else unknownFlag.
+func Translation(cmd *cobra.Command, unknownFlag string) string {
+	path := strings.Fields(cmd.CommandPath())[1:]
+	if isUnknownCommand(cmd) {
+		words := slices.Concat(path, cmd.Flags().Args())
+		for length := min(2, len(words)); length > len(path); length-- {
+			if row, known := meant.FindWord(strings.Join(words[:length], " ")); known {
+				return withNote("raftboard ", row.Command, row.Note)
+			}
+		}
+		return ""
+	}
+	row, _ := meant.FindFlag(strings.Join(path, " "), unknownFlag, func(name string) bool { return cmd.Flag(name) != nil })
+	return withNote("use ", row.Ours, row.Note)
+}
+
+func withNote(lead, ours, note string) string {
+	note = hint.Local.Reword(note)
+	switch {
+	case ours == "":
+		return note
+	case note == "":
+		return lead + ours
+	}
+	return lead + ours + "   (" + note + ")"
+}
+
+// isUnknownCommand tells whether a word is left over where only a command can stand.
+func isUnknownCommand(cmd *cobra.Command) bool {
+	return (!cmd.HasParent() || cli.OnlyGroups(cmd)) && len(cmd.Flags().Args()) > 0
+}
+
 // meantCommand returns the command that a word most likely stands for, or nil.
 func meantCommand(parent *cobra.Command, typed string) *cobra.Command {
 	var nested, misspelled, shortened []*cobra.Command
 	for _, c := range cli.Subcommands(parent) {
 		switch {
-		case slices.Contains(c.SuggestFor, typed):
+		case c.Name() == typed, slices.Contains(c.SuggestFor, typed):
 			return c
-		case mend.IsTypo(typed, c.Name()):
+		case meant.IsTypo(typed, c.Name()):
 			misspelled = append(misspelled, c)
 		case isShortFor(typed, c.Name()):
 			shortened = append(shortened, c)
@@ -85,40 +117,48 @@ func pluralOf(group *cobra.Command) *cobra.Command {
 
 // FlagError turns an error of the flag parser into a usage error, whose hint suggests the flag that the user meant.
 func FlagError(cmd *cobra.Command, err error) error {
-	// A word that is left over at the root is an unknown command. That, and not the flag after it, is the user's mistake.
-	if given := cmd.Flags().Args(); !cmd.HasParent() && len(given) > 0 {
+	// An unknown command, and not the flag after it, is the user's mistake.
+	if given := cmd.Flags().Args(); isUnknownCommand(cmd) {
 		return exitcode.Usagef(UsageHint(cmd, given), "unknown command %q for %q", given[0], cmd.CommandPath())
 	}
-	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
-	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
-		if meant := meantFlag(cmd, typed); meant != "" {
-			hint = meant + "?   " + cmd.CommandPath() + " --help"
+	advice := cmd.CommandPath() + " --help   (values that begin with - come after --)"
+	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
+		advice = cmp.Or(unknownFlagHint(cmd, unknown.GetSpecifiedName()), advice)
+	}
+	if bare, is := errors.AsType[*pflag.ValueRequiredError](err); is {
+		advice = purposeOf(bare.GetFlag())
+	}
+	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is {
+		advice = purposeOf(bad.GetFlag())
+		if bad.GetFlag().Value.Type() == "duration" {
+			advice = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"
+			if strings.HasPrefix(bad.GetValue(), "-") {
+				advice += ", and no minus sign"
+			}
 		}
+	}
+	return exitcode.Usagef(advice, "%v", err)
+}
+
+func purposeOf(f *pflag.Flag) string {
+	value, usage := pflag.UnquoteUsage(f)
+	return strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(value)) + ": " + localText(usage)
+}
+
+func unknownFlagHint(cmd *cobra.Command, typed string) string {
+	if ours := Translation(cmd, typed); ours != "" {
+		return ours
 	}
 	// The flag may belong to the command with the plural name, such as "logs" for "log".
-	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && pluralOf(cmd) != nil {
-		pluralOf(cmd).Flags().VisitAll(func(f *pflag.Flag) {
-			if name := unknown.GetSpecifiedName(); name == f.Name || name == f.Shorthand {
-				hint = cmd.CommandPath() + "s?"
-			}
-		})
-	}
-	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
-		// The user may have typed a flag of another tool. row.Ours is our equivalent, or empty if no flag of ours replaces it.
-		if row, known := guess.FlagOf(cmd, unknown.GetSpecifiedName()); known {
-			hint = cmd.CommandPath() + " --help"
-			if row.Ours != "" {
-				hint = row.Ours + "?   " + hint
-			}
+	if plural := pluralOf(cmd); plural != nil {
+		if plural.Flags().Lookup(typed) != nil || len(typed) == 1 && plural.Flags().ShorthandLookup(typed) != nil {
+			return plural.CommandPath() + "?"
 		}
 	}
-	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
-		hint = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"
-		if strings.HasPrefix(bad.GetValue(), "-") {
-			hint += ", and no minus sign"
-		}
+	if near := meantFlag(cmd, typed); near != "" {
+		return near + "?   " + cmd.CommandPath() + " --help"
 	}
-	return exitcode.Usagef(hint, "%v", err)
+	return ""
 }
 
 // isSettingOf tells whether a command takes settings as NAME=VALUE, and its help mentions this name.
@@ -130,13 +170,6 @@ func isSettingOf(cmd *cobra.Command, name string) bool {
 
 // meantFlag guesses which flag an unknown name stands for, or returns "".
 func meantFlag(cmd *cobra.Command, typed string) string {
-	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
-		return "-o " + typed
-	}
-	synonyms := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}
-	if other := synonyms[typed]; cmd.Flags().Lookup(other) != nil {
-		return "--" + other
-	}
 	if setting := strings.ReplaceAll(typed, "-", "_"); isSettingOf(cmd, setting) {
 		return setting + "=VALUE"
 	}
@@ -148,7 +181,7 @@ func meantFlag(cmd *cobra.Command, typed string) string {
 		isOwn := cmd.Root().Flag(f.Name) != f
 		switch {
 		case f.Hidden:
-		case mend.IsTypo(typed, f.Name):
+		case meant.IsTypo(typed, f.Name):
 			misspelled = "--" + f.Name
 		case isOwn && sharesWord, isShortFor(typed, f.Name):
 			partial = "--" + f.Name

@@ -16,14 +16,14 @@ func TestTheAdviceForACommandThatCannotStartFitsTheSystem(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ name, unix, windows string }{
-		{"job.bat", "./job.bat,x", "./job.bat,x"},
-		{"job.py", "python3,job.py,x", "python,job.py,x"},
-		{"./job.py", "python3,./job.py,x", "python,./job.py,x"},
-		{"job.ps1", "pwsh,-NoProfile,-File,job.ps1,x", "powershell,-NoProfile,-File,job.ps1,x"},
-		{"python3", "", "python,x"},
-		{"echo", "", "cmd,/c,echo,x"},
-		{"a | b", "sh,-c,a | b x", "cmd,/c,a | b x"},
-		{"missing.py", "", ""},
+		{"job.bat", "needs ./", "needs ./"},
+		{"job.py", "put python3 before", "put python before"},
+		{"./job.py", "put python3 before", "put python before"},
+		{"job.ps1", "pwsh -NoProfile -File", "powershell -NoProfile -File"},
+		{"python3", "executable file", "is called python"},
+		{"echo", "executable file", "put cmd /c before"},
+		{"a | b", "needs sh -c", "needs cmd /c"},
+		{"missing.py", "executable file", "executable file"},
 	} {
 		want, otherShell := c.unix, "cmd /c"
 		if onWindows {
@@ -31,7 +31,7 @@ func TestTheAdviceForACommandThatCannotStartFitsTheSystem(t *testing.T) {
 		}
 		_, err := Find(c.name, "x")
 		advice := Advise([]string{c.name, "x"}, err)
-		if err == nil || strings.Join(advice.Argv, ",") != want || strings.Contains(advice.Text, otherShell) {
+		if err == nil || !strings.Contains(advice, want) || strings.Contains(advice, otherShell) {
 			t.Errorf("%s: %v; %v; want %s", c.name, err, advice, want)
 		}
 	}

@@ -85,7 +85,7 @@ raftboard unlock docs`,
 			}
 			path, err := program.Find(argv...)
 			if err != nil {
-				return exitcode.Usagef(a.g.Mask(program.Advise(argv, err).String()), "%v", err)
+				return exitcode.Usagef(a.g.Mask(program.Advise(argv, err)), "%v", err)
 			}
 			argv[0] = path
 			return a.lockAndRun(ctx, paths, f, argv)

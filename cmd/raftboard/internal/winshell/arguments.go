@@ -36,12 +36,6 @@ func Arguments() ([]string, error) {
 	return os.Args[1:], nil
 }
 
-// Typed is Arguments for a program that has already checked them.
-func Typed() []string {
-	args, _ := Arguments()
-	return args
-}
-
 func (s shell) arguments(line string) ([]string, error) {
 	program := usualWord(line)
 	words := s.split(line[len(program.typed):])

@@ -194,7 +194,7 @@ func filesOfJob() []job.File {
 // the worker, which signals all processes of its job.
 func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
 	if _, err := program.Find(argv...); err != nil {
-		return nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err).String())}
+		return nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err))}
 	}
 	starter := program.NewStarter()
 	defer starter.Close()

@@ -27,15 +27,6 @@ func itemsIn(queue *wirepb.QueueAnswer) uint64 {
 
 func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*:") }
 
-// meantPattern turns a bare name, such as "claims", into the pattern of its queue, "claims/**". That is nearly always what
-// the user meant. Hints use this guess when the board cannot be asked yet.
-func meantPattern(pattern string) string {
-	if isBareName(pattern) {
-		return pattern + "/**"
-	}
-	return pattern
-}
-
 // warnOfSingleKey speaks up if the pattern is one key that seems to be meant as the name of a queue, and tells whether it did.
 func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line commandLine) bool {
 	key := line.pattern
@@ -49,8 +40,8 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 	if err != nil || !isItem && !a.isDeclared(ctx, key) {
 		return false
 	}
-	line.pattern += "/**"
-	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board that declares no such keys refuses, which counts as no items
+	queue := key + "/**"
+	below, _, _ := b.Queue(ctx, queue, client.ReadOptions{}) // a board that declares no such keys refuses, which counts as no items
 	warn := a.console.WarnOfLoss
 	// A script may well run one item that has others below it. So in that case, use the warning that --quiet hides.
 	if isItem && !isBareName(key) {
@@ -64,7 +55,7 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 	default:
 		return false
 	}
-	a.console.Warn("hint: to work on the queue: %s", line)
+	a.console.Warn("hint: to work on the queue, give the pattern %s", hint.Quote(queue))
 	return true
 }
 
