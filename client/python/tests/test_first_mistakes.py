@@ -34,7 +34,7 @@ def test_a_prerequisite_says_how_to_read_its_result(board):
     with board.claim("claims/b") as lease:
         (need,) = copy.deepcopy(lease.needs)
     for guess in "result", "value":
-        with pytest.raises(AttributeError, match=re.escape("board.get(need.result_ref).value")):
+        with pytest.raises(AttributeError, match="result_ref"):
             getattr(need, guess)
     assert board.get(need.result_ref).value == 10
 

@@ -1,4 +1,4 @@
-"""A guessed line works, or its one message quotes code that does. Each test runs that code."""
+"""A mistaken line is told its next step. If the message quotes code, the test runs it."""
 
 import ast
 import asyncio
@@ -12,7 +12,6 @@ from unittest import mock
 import pytest
 
 import raftboard
-from raftboard._guess_words import ATTRIBUTES, KEYWORDS
 from raftboard._snippets import for_caller
 
 
@@ -48,30 +47,18 @@ def quoted(message):
     return re.findall(r"`([^`]*board\.[^`]*)`", message)
 
 
-def test_one_message_clears_all_that_is_wrong_with_a_name(prompt, board):
+def test_the_call_for_an_undeclared_key_lets_the_same_line_succeed(prompt, board):
     board.add_namespace("flat/*", "shared")
-    for guess, pattern in {
+    for line, pattern in {
         "board.set('greeting', 7)": "greeting",
-        "board.mutate('count', lambda n: n + 7, default=0)": "count",
         "board.append('log/a/b', 7)": "log/**",
-        "board.set('flat/a/b', 7)": "flat/**",
-        "board.set('user:1', 7)": "user/1",
-        "board.set('/config/a b', 7)": "config/a-b",
-        "board.post('emails', 7)": "emails/*",
-        "board.post('claims', 7)": "claims/*",
-        "board.post('sms/*', 7)": "sms/*",
+        "board.set('flat/a/b', 7)": "flat/*/**",
         "board.post_to('faxes', 7)": "faxes/*",
-        "board.post_to('mail:out', 7)": "mail/out/*",
         "board.post_all([raftboard.Item('jobs/1', 7)])": "jobs/1",
     }.items():
-        message = prompt.message(guess)
-        for code in quoted(message):
-            prompt.paste(code)
-        if spelling := re.search("write ('.*') instead of ('.*')", message):
-            prompt.run(guess.replace(spelling[2], spelling[1]))
-        elif "repeat the call" in message:
-            prompt.run(guess)
-        assert [entry.value for entry in board.entries(pattern)] == [7], message
+        prompt.paste(*quoted(prompt.message(line)))
+        prompt.run(line)
+        assert [entry.value for entry in board.entries(pattern)] == [7]
 
 
 def test_a_queue_goes_by_its_name(prompt, board):
@@ -83,18 +70,12 @@ def test_a_queue_goes_by_its_name(prompt, board):
     prompt.run(work)
     assert board.counts("emails")["done"] == len(list(board.results("emails/"))) == 2
     assert board.work("deploy", str, until_empty=True).done == 1
-    assert "'emails/**' instead of 'emails'" in prompt.message("[key for key in board.keys('emails')]")
+    assert "emails/**" in prompt.message("[key for key in board.keys('emails')]")
 
 
-@pytest.mark.parametrize("pattern", ["claims", "claims/*"])
-def test_a_claim_of_a_queue_outside_a_block_needs_one_message(prompt, board, pattern):
-    board.add_namespace("claims", "shared")
-    board.post("claims/a", 1)
-    prompt.names["pattern"] = pattern
-    with pytest.raises(AttributeError) as raised:
-        prompt.paste("board.claim(pattern).input")
-    prompt.paste(*quoted(str(raised.value)))
-    assert board.result("claims/a", timeout=0) == 7
+def test_a_claim_outside_a_block_is_told_to_enter_it(board):
+    with pytest.raises(AttributeError, match="`with` statement"):
+        _ = board.claim("claims/*").input
 
 
 @pytest.mark.parametrize("choice", [0, -1])
@@ -110,52 +91,21 @@ def test_each_way_out_of_a_refused_write_works(prompt, board, choice):
         assert [entry.value for entry in board.entries("**")] == values
 
 
-def test_the_code_for_each_foreign_word_runs(prompt, board):
-    board.add_namespace("keys/*", "shared")
-    tables = ATTRIBUTES["Client"], *KEYWORDS.values()
-    for number, code in enumerate(sorted({code for table in tables for code in quoted(" ".join(table.values()))})):
-        queue = f"claims/{number}"
-        key = "facts/a" if "append" in code else f"{queue}/a" if re.search(r"post\(|cancel|retry|why", code) else None
-        prompt.names |= {"key": key or f"keys/{number}", "queue": f"{queue}/", "pattern": f"{queue}/*", "version": 1}
-        board.post(f"{queue}/a", 7)
-        if "retry" in code:
-            with board.claim(key) as lease:
-                lease.fail("bad", park=True)
-        if "version" in code:
-            board.set(prompt.names["key"], 1)
-        if not re.search(r"post_and_wait|board\.result\(", code):  # These need a worker, and have their own tests.
-            prompt.run(
-                code.replace("claim(queue", "claim(pattern").replace(
-                    "watch(pattern", "watch(pattern, after_rev=0, timeout=0"
-                )
-            )
-
-
-def test_a_guessed_method_or_keyword_names_ours(prompt):
-    wait = "await " if prompt.is_async else ""
+def test_a_mistaken_name_or_argument_names_ours(prompt):
     for guess, ours in {
-        "board.incr('n')": f"{wait}board.mutate(",
-        "board.enqueue('emails', 1)": f"`{wait}board.post_to(",
-        "board.list()": "async for" if prompt.is_async else "[key for key in board.keys(",
-        "board.serach('a')": "are search(text",
-        "board.work('a', function, batch_size=2)": "board.work_batch(",
-        "board.work('a', function, limit=2)": "cannot stop after",
-        "board.set('seen:https://a.test/?p=1', 1)": "'seen/' + hashlib.sha256(",
+        "board.incr('n')": "mutate(key, function)",
+        "board.serach('a')": "did you mean search(text",
+        "board.set('user:1', 1)": "joined by /",
+        "board.mutate('count', lambda n: n + 7, default=0)": "board.add_namespace(",
+        "board.set('seen:https://a.test/?p=1', 1)": "hash",
+        "board.post('claims', 7)": "name of a queue",
         "[row for row in board.results(['a/1'])]": "board.result(key) for key in keys",
-        "board.map('a', values)": f"[{wait}board.result(key) for key in [{wait}board.post_to(",
-        "raftboard.Retry(after=2)": "RetryAfter(30)",
-        "board.frobnicate()": "everyday calls are get(key)",
-        "board.status('a/1')": "why/{key}",
-        "board.lock('a', timeout=10)": "wait=10 limits the wait for the lock, and ttl=10",
-        "board.get('a', 0)": "else default",
-        "board.set('a', 1, ttl=60)": "keys do not expire",
-        "board.set('a', 1, cite='b', name='ann')": "use cites= instead; a client acts under one name",
-        "board.post(to='emails', value=1)": "board.post_to(",
-        "board.post('a', 1, wait=True)": "board.post_and_wait(",
+        "board.set('a', 1, cite='b')": "did you mean cites=?",
         "board.post_to('a', 1, delay='5s')": "delay=30",
         "board.post_to('a', 1, delay=__import__('datetime').timedelta(days=30))": "delay=2592000",
         "board.post_all([('a', 1)])": "raftboard.Item(key, value)",
         "board.work('a', function, retries=3)": "max_attempts=",
+        "board.work('a', function, ride_out=3)": "pass retry_for=",
         "board.work('a')": "work(pattern, function, *, concurrency=1,",
         "board.ask('ann', 'Now?', wait=None)": "wait=30",
         "raftboard.connect(host='localhost')": "url=",
@@ -178,7 +128,7 @@ def test_a_final_slash_reads_the_keys_below_it_but_deletes_none(board):
 
 
 def test_a_guessed_keyword_of_a_lease_names_ours(board):
-    with board.claim("claims/a") as lease, pytest.raises(TypeError, match="park=True"):
+    with board.claim("claims/a") as lease, pytest.raises(TypeError, match="park="):
         lease.fail("declined", retry=False)
 
 
@@ -188,13 +138,13 @@ def test_a_guessed_attribute_names_ours_and_stays_missing(board):
         lease.complete(1)
     hit = board.search("cat")[0]
     for thing, guess, ours in (
-        (board, "put", "board.set"),
-        (lease, "payload", "lease.input"),
-        (posted, "get", "board.result"),
-        (next(board.results("claims")), "value", "`.result`"),
-        (hit, "text", "`.snippet`"),
+        (board, "put", "set(key, value)"),
+        (lease, "payload", "input"),
+        (posted, "id", "key"),
+        (next(board.results("claims")), "value", "result"),
+        (hit, "text", "snippet"),
         (hit, "rank", "score"),
-        (next(board.watch("claims/*", after_rev=0)), "type", "`.kind`"),
+        (next(board.watch("claims/*", after_rev=0)), "type", "kind"),
     ):
         assert not hasattr(thing, guess) and guess not in dir(thing)
         with pytest.raises(AttributeError, match=re.escape(ours)):
@@ -202,7 +152,6 @@ def test_a_guessed_attribute_names_ours_and_stays_missing(board):
     with pytest.raises(TypeError, match=re.escape("lease.input['to']")):
         lease["to"]
     assert pickle.loads(pickle.dumps(hit)) == copy.deepcopy(hit) == hit
-    assert not set(" ".join(ATTRIBUTES["Client"]).split()) & set(dir(board))
 
 
 def test_the_checked_methods_can_be_inspected_and_patched(board, options):

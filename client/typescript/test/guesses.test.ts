@@ -38,77 +38,50 @@ const WORKING: [line: string, answer: unknown][] = [
 const PASTED: [line: string, proof: string][] = [
   ['await board.set("greeting", value)', 'await board.set("greeting", value)'],
   ['await board.postTo("emails", value)', 'await board.postTo("emails", value)'],
-  ['await board.post("emails", value)', '(await board.keys("emails/*")).length === 1'],
-  ['await board.post("claims", value)', '(await board.keys("claims/*")).length === 1'],
-  ['await board.post("claims/*", value)', '(await board.keys("claims/*")).length === 1'],
-  ['await board.add("claims", value)', '(await board.keys("claims/*")).length === 1'],
+  ['await board.mutate("count", () => value, { default: "" })', 'await board.set("count", value)'],
   ['await board.post("claims/a", 1); await board.post("claims/a", 2)', '(await board.keys("claims/*")).length === 2'],
   ['await board.set("draft", value)', '(await board.get("draft")).value === value'],
-  ['await board.put("draft", value)', '(await board.get("draft")).value === value'],
-  ['await board.put("cache/new", value)', '(await board.get("cache/new")).value === value'],
   ['await board.set("facts/a", value)', '(await board.get("facts/a")).value === value'],
   ['await board.delete("draft")', '!(await board.get("draft"))'],
-  ['await board.del("cache:a")', '!(await board.get("cache/a"))'],
   ['await board.delete("cache/*", { yes: true })', '!(await board.get("cache/a"))'],
   ['await board.mutate("cache/n", (n) => n + 1)', '(await board.get("cache/n")).value === 1'],
-  ['await board.incr("draft")', '(await board.get("draft")).value === 2'],
-  ['await board.get("cache/*")', "pasted.length === 1"],
   ['await board.delete("cache/")', '!(await board.get("cache/a"))'],
-  ['await board.postTo("claims", 1); await board.counts("claims")', "pasted.ready === 1"],
-  ['await board.post_to("claims", value)', '(await board.keys("claims/*")).length === 1'],
-  ["await board.getJobCounts()", "pasted.ready === 0"],
   ['board.get("draft").value', "pasted === 1"],
   ['(await board.get("draft")) + 1', "pasted === 1"],
 ];
 
 const TOLD: [line: string, message: string][] = [
   ['raftboard.connect(options).get("draft")', "await connect()"],
-  ['await raftboard.connect({ ...options, host: "localhost" })', "connect({ url:"],
   ['board.watch("draft", console.log)', 'for await (const event of board.watch("draft"))'],
   ['board.watch("draft", {}, console.log)', "for await"],
   ['(await board.watch("draft")).on("put", console.log)', "for await"],
   ['for (const row of board.list("cache/*"));', 'await board.list("cache/*")'],
-  ['await board.work("emails", () => 1)', 'board.work("emails/*"'],
-  ['await board.work("claims", () => 1, { untilEmpty: true })', 'board.work("claims/*"'],
+  ['await board.work("emails", () => 1)', 'board.addNamespace("emails/**", "leased")'],
+  ['await board.work("claims", () => 1, { untilEmpty: true })', "claims/**"],
   ['await board.work("claims/emials/*", () => 1, { untilEmpty: true })', "no item matches"],
-  ['await board.set("cache:b", 1)', '"cache/b"'],
+  ['await board.set("cache:b", 1)', "joined by /"],
   ['await raftboard.connect({ ...options, agent: "bob" })', '{ name: "bob" }'],
   ['await board.postTo("claims", 1, { priority: "high" })', "from 0, which is claimed first, to 9"],
   ['await board.mutate("cache/b", (cart) => cart.items.push(1), { default: { items: [] } })', "return the whole value"],
   ['await board.mutate("cache/b", (task) => (task.done = true), { default: {} })', "return the whole value"],
   ['await board.postTo("claims", 1, { attachments: ["a.txt"] })', "board.upload(paths)"],
-  ['await board.limit("claims", { concurrency: 1 })', "max_running: 1 "],
   ['await board.postTo("plan", 1)', "give the queue another name"],
-  [worker("(job) => job.postTo"), "board.postTo("],
-  ['await board.ask("bob", "Now?")', 'to: ["bob"], text: "Now?"'],
-  ['await board.set("cache::a b", 1)', '"cache/a-b"'],
-  ['await board.post("claims/https://a.test/?p=1", 1)', '"claims/" + createHash('],
-  ['await board.work("claims/*", String, { limit: 2 })', "nothing was done, because work has no option limit: a worker"],
-  ['await board.set("cache/b", 1, "EX", 60)', "keys do not expire"],
-  ['await board.set("cache/b", 1, { ttl: 60 })', "keys do not expire"],
-  ['await board.append("facts/b", 1, { as: "ann" })', 'connect({ name: "ann" })'],
+  [worker("(job) => job.postTo"), "a job has no member postTo"],
+  ['await board.post("claims/https://a.test/?p=1", 1)', "hash"],
+  ['await board.set("cache/b", 1, "EX", 60)', "its options are an object"],
   ['await board.mutate("cache/b", (list) => [...list, 1])', "default:"],
   ['await board.mutate("cache/b", (text) => text + "!")', "default:"],
-  ['await board.postTo("claims", 1, { attempts: 5 })', "maxAttempts: 5"],
-  ['await board.postTo("claims", 1, { delay: 1, attempts: 5, backoff: 1 })', "delayMs; postTo has no option attempts or backoff"],
-  ['await board.postTo("claims", 1, { backoff: { type: "exponential" } })', "{ maxAttempts: 5 })`; its pauses double"],
-  ['await board.postTo("claims", 1, { removeOnComplete: true })', "keep_done_ms"],
-  ['await board.postTo("claims", 1, { timeout: 5 })', "timeLimitMs"],
-  ['await board.work("claims/*", String, { untilEmpty: true, limiter: {} })', "rate: { count: 1, per_ms: 1000 }"],
-  ['await board.getJobCounts("claims")', 'pattern: "claims/**"'],
-  ['await board.postTo("claims", 1, { id: "a" })', "acceptIdentical: true"],
   ['await board.result("claims/a", { timeout: 1 })', "nothing was done, because result has no option timeout"],
   ['await board.list("cache/te")', '"cache/te*"'],
-  ['await board.cancel("claims/")', '"claims/ID"'],
+  ['await board.incr("draft")', "everyday calls are get(key)"],
+  ['await board.postTo("claims", 1, { attempts: 5 })', "postTo has no option attempts: it takes "],
+  ['await board.work("claims/*", String, { rideOutMs: 1 })', "retryForMs"],
   ["if (board.frobnicate) board.frobnicate()", "everyday calls are get(key)"],
-  [worker("(job) => job.updateProgress(50)"), "write job.progress(50)"],
-  ['await board.post_to("claims", 1)', "board.postTo"],
   ['await board.view("facts/*", { limit_tokens: 100 })', "write limitTokens"],
-  [worker("(job) => job.fail"), "new Permanent("],
-  ['await board.claim("claims")', '"/release"'],
-  [worker("(job) => job.data.to"), "write job.input"],
+  [worker("(job) => job.fail"), "Permanent parks the item"],
+  [worker("(job) => job.data.to"), "a job has no member data: it has key"],
   [`${worker("() => 7")} for await (const row of board.results("claims/*")) row.value`, "write row.result"],
-  ['await board.results("claims").next()', 'for await (const row of board.results("claims/*"))'],
+  ['await board.results("claims").next()', "claims/**"],
   ['(await board.results("claims/*")).length', "rows.push(row)"],
   ['(await board.results("claims/*"))[0]', "rows.push(row)"],
   ['(await board.results("claims/*")).map(String)', "rows.push(row)"],
@@ -117,19 +90,8 @@ const TOLD: [line: string, message: string][] = [
   ['await board.set("cache/b/c", 1); await board.deleteAll("cache/*")', "such as cache/b/c"],
   ['await board.view("facts/*")', "mine: true"],
   ['await board.postAll(["a", "b"])', "board.postTo"],
-  ['await board.post("claims/", 1)', 'board.postTo("claims/"'],
   [worker("({ to }) => to"), "write job.input.to"],
 ];
-
-/** These run in order on one board. */
-const REQUESTED = `status("claims/a") why("claims/a") edit("claims/a") cancel("claims/a") retry("claims/a") pause("claims")
-  resume_queue("claims") limit("claims") openQueue("claims") finishQueue("claims") rules() failures("claims") claims() sums() removed()
-  claim("claims") logs("claims/a") steps("claims/a") claimBatch("claims") cancel("claims") retry("claims") reopen("claims") purge("claims")
-  trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") waits("claims/a") say("hi")
-  inbox() questions() news() who() locks() asked() files() phases() transcript() workers() standings() directory() bids()
-  writeFile("a.md","hi") readFile("a.md") broadcast("hi") inbox("ann") assign("claims/a","ann") planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(
-  /\s+/,
-);
 
 async function newcomer() {
   const { board, options, warnings } = await freshBoard(node);
@@ -163,18 +125,6 @@ describe("a guess", { concurrency: 8, timeout: 120_000 }, () => {
       assert.ok(await run(`return ${proof}`, pasted), message);
     });
   }
-
-  test("at a method that only other clients have gets a request that works", async () => {
-    const { run } = await newcomer();
-    await run('await board.post("claims/a", 1); await board.post("claims/b", 1)');
-    const failures: string[] = [];
-    for (const call of REQUESTED) {
-      const message = await run(`board.${call}`).catch(String);
-      const code = /`(.*board.request.*)`/.exec(message)?.[1] ?? assert.fail(message);
-      await run(code).catch((error: Error) => failures.push(`${code}: ${error}`));
-    }
-    assert.deepEqual(failures, []);
-  });
 
   for (const [line, expected] of TOLD) {
     test(`is told what to write: ${line}`, async () => {

@@ -36,7 +36,7 @@ describe("a schedule", { concurrency: 4, timeout: 120_000 }, () => {
     const add = (more: object) => board.addTrigger("nightly", { ...nightly, ...more });
     await assert.rejects(add({ cron: "at night" }), { code: "bad_request", message: /\* \* \*/ });
     await assert.rejects(add({ tz: "Mars" }), { code: "bad_request", message: /Mars/ });
-    await assert.rejects(add({ timezone: "UTC" }), /write tz/);
+    await assert.rejects(add({ timezone: "UTC" }), /it takes .*tz/);
     await assert.rejects(add({ every: "10m" }), /write everyMs/);
     assert.deepEqual(await board.triggers(), []);
   });

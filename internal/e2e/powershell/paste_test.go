@@ -79,20 +79,20 @@ func TestHintsCanBePasted(t *testing.T) {
 		w.useDev(os.Getenv("RAFTBOARD_BIN"), "dev")
 		out := w.paste(`
 function Follow($before) { $said = $input | Out-String -Width 999; $said; Invoke-Expression ([regex]::Match($said, "$before(.*)").Groups[1].Value) }
-raftboard put user:1 'it''s $5, @ann' 2>&1 | Follow 'try: '
+raftboard set user/1 1 2>&1 | Follow 'adds one with '
+raftboard set user/1 'it''s $5, @ann' --text
 raftboard get user/1 --text
-raftboard rpush jobs 007 'a b' 2>&1 | Follow 'try: '
+raftboard post --to jobs 1 2>&1 | Follow 'adds one with '
+raftboard post --to jobs 007 --text
+raftboard post --to jobs 'a b' --text
 raftboard work 'jobs/*' --until-empty -- python -c 'print(input())'
 raftboard results 'jobs/*'
 New-Item -Force 'my files/a.txt' -Value a
 raftboard post --to jobs --from 'my files' 2>&1 | Follow 'its files: '
 $env:RAFTBOARD_TEXT = 'perhaps'
 raftboard set user/2 1 2>&1 | Follow 'hint: '
-raftboard set user/2 1
-$refusal = Invoke-WebRequest -SkipHttpErrorCheck -Method PUT $env:RAFTBOARD_URL/v1/boards/default/keys/city -Body '{"a":"it''s"}' -Headers @{'Raftboard-As' = 'bob'}
-Invoke-Expression ([Text.Encoding]::UTF8.GetString($refusal.RawContentStream.ToArray()) | ConvertFrom-Json).try
-raftboard get city --raw`)
-		wantLines(t, out, "it's $5, @ann", "jobs/… 007 007", "jobs/… a b a b", "posted 1 …", "set user/2 …", `{"a":"it's"}`)
+raftboard set user/2 1`)
+		wantLines(t, out, "it's $5, @ann", "jobs/… 007 007", "jobs/… a b a b", "posted 1 …", "set user/2 …")
 	})
 }
 

@@ -45,6 +45,9 @@ func (c Call) NewNamespace(r *boardpb.Result) (pattern, mode string) {
 	}
 	pattern = key
 	switch {
+	// The key is the name of a queue that exists. A namespace of that one key would hide the mistake.
+	case below && !hasSlash && len(related) > 0:
+		return "", ""
 	case below && len(related) == 0:
 		pattern = head + "/**"
 	case below && len(related) == 1 && related[0].Pattern == head+"/*":

@@ -320,6 +320,7 @@ var rules = []rule{
 	{after: "bad_path", when: fieldPrefix("watch/"), step: "correct_input",
 		shell: "files are below /shared_memory; of other things the kind is named: 'kv:facts/*', lease:claims/a, phase:ID, desk:NAME"},
 	{after: "bad_key", when: both(verb("claim", "run"), namesPattern), step: "correct_input", shell: "to take any one item of a pattern, give it to --next"},
+	{after: "bad_key", when: both(verb("post"), namesPattern), step: "correct_input"}, // the command has its own hint
 	{after: "bad_key", when: namesPattern, step: "correct_input", shell: "this takes one key, and no pattern; {list} shows the keys",
 		http: "this takes one key, and no pattern; GET /keys?pattern= lists the keys that match"},
 	{after: "bad_key", when: func(r refusal) bool { return strings.Contains(r.MalformedKey, "://") }, step: "correct_input",

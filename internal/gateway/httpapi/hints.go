@@ -45,11 +45,13 @@ func isForm(r *http.Request) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/")
 }
 
-// declaringVerbs is a constant: for each route that can begin a namespace, the command whose kind of namespace it needs.
-var declaringVerbs = map[string]string{"setKey": "set", "appendItem": "append", "postItems": "post", "claim": "claim", "claimBatch": "claim"}
+// declaringVerbs is a constant: for each route with which a namespace is first used, the command whose kind of namespace it needs.
+// A client's mutate begins with getKey, and its worker with openLoop or getQueue.
+var declaringVerbs = map[string]string{"getKey": "set", "setKey": "set", "appendItem": "append", "postItems": "post",
+	"claim": "work", "claimBatch": "work", "openLoop": "work", "getQueue": "work"}
 
 // explainUndeclared adds to call what words the fix for an undeclared key. It returns the body of POST /namespaces that lets a refused
-// write succeed, or nil. It reads the namespaces with the caller's rights.
+// request succeed, or nil. It reads the namespaces with the caller's rights.
 func (q *request) explainUndeclared(call *nextstep.Call, res *boardpb.Result) jsonform.Object {
 	if res.GetCode() != boardpb.Code_CODE_UNDECLARED_NAMESPACE || q.board == nil {
 		return nil

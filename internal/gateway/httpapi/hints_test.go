@@ -23,7 +23,7 @@ func TestAMistakenRequestIsToldItsNextStep(t *testing.T) {
 			{"POST /items", `{"key":"claims/https://a.test","value":1}`, "hash"},
 			{"POST /items", `{"key":"claims","value":1}`, "name of a queue"},
 			{"GET /results?pattern=claims", "", "claims/**"},
-			{"PUT /keys/draft", "2", "if_version"},
+			{"PUT /keys/draft", "2", "If-Match"},
 		} {
 			if hint := c.call(0, test[0], test[1]).text("hint"); !strings.Contains(hint, test[2]) {
 				t.Errorf("%s %s gets the hint %q, want %q in it", test[0], test[1], hint, test[2])
@@ -48,7 +48,8 @@ func TestTheSuggestedNamespaceLetsTheRequestSucceed(t *testing.T) {
 			c.call(200, "POST /namespaces", test[2])
 			c.call(200, test[0], test[1])
 		}
-		c.call(409, "GET /keys/other/a", "").want(`{"add_namespace":null}`)
+		c.call(409, "POST /items", `{"key":"emails","value":1}`).want(`{"add_namespace":null}`)
+		c.call(409, "GET /history/other/a", "").want(`{"add_namespace":null}`)
 	})
 }
 

@@ -18,7 +18,7 @@ func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
 		ann := c.with("Raftboard-Agent: ann")
 		c.call(200, "PUT /keys/objective", "1")
 		c.call(409, "PUT /keys/objective", "2").want(`{"next_step":"leave_it","hint":"~leave it"}`)
-		c.call(409, "POST /append/notes/pricing/eu", "1").want(`{"next_step":"choose_key","hint":"~notes/** covers all; an operator adds one with PUT /settings"}`)
+		c.call(409, "POST /append/notes/pricing/eu", "1").want(`{"next_step":"choose_key","hint":"~POST /namespaces","add_namespace":{"pattern":"notes/**"}}`)
 		c.call(200, "POST /phases", twoPhases)
 		ann.call(409, "POST /phases/report/lock", "").want(`{"next_step":"wait","hint":"~GET /phases/research?wait_ms=60000"}`)
 		ann.call(200, "GET /phases/research?wait_ms=60000", "")

@@ -210,7 +210,8 @@ func (q *request) sendProblem(err error) {
 	if namespace := q.explainUndeclared(&call, res); namespace != nil {
 		more.Add("add_namespace", namespace)
 	}
-	if res.GetCode() == boardpb.Code_CODE_BAD_REQUEST && isForm(q.r) && !IsUpload(q.r) {
+	isMalformed := res.GetCode() == boardpb.Code_CODE_BAD_REQUEST || res.GetCode() == boardpb.Code_CODE_BAD_ENCODING
+	if isMalformed && isForm(q.r) && !IsUpload(q.r) {
 		res.Hint = "no route takes a form; " + meant.UploadSteps
 	}
 	problem.WriteWith(q.w, call, status, res, more)

@@ -34,7 +34,7 @@ class _Size(NamedTuple):
 async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -> None:
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
     board["namespaces"] += await _declared_by_posting(client, backlog, board)
-    await client._run.compute(_check_items, client, backlog, board)
+    await client._run.compute(_check_items, backlog, board)
     if needs_room:
         await _check_room(client, backlog, board)
 
@@ -61,7 +61,7 @@ async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) 
     return coming
 
 
-def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
+def _check_items(backlog: Backlog, board: Object) -> None:
     namespaces = [(compile_pattern(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
     for key, size in backlog.value_bytes.items():
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)

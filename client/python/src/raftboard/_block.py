@@ -22,7 +22,6 @@ class Block(Guiding):
 
 
 class AsyncBlock(Block, Generic[T]):
-    _is_async = True
     _unused = False  # The default for `__del__`, in case wrong arguments end the constructor early.
 
     def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str) -> None:

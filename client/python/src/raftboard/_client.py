@@ -29,6 +29,7 @@ def not_constructed(kind: str, function: str) -> TypeError:
 
 
 class Client(Guiding):
+    _is_async = False
     _run = Runner()
 
     def __init__(

@@ -53,7 +53,7 @@ raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			if c.ArgsLenAtDash() != 1 || len(args) < 2 {
-				return misplacedCommand()
+				return m.misplacedCommand(c)
 			}
 			m.key, m.argv = args[0], args[1:]
 			if c.Flags().Changed("default") {
@@ -71,7 +71,7 @@ raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 	lease.Declare(c.Flags())
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		if c.Flags().NArg() > 1 { // the flag is meant for CMD
-			return misplacedCommand()
+			return m.misplacedCommand(c)
 		}
 		return c.Root().FlagErrorFunc()(c, err)
 	})
@@ -180,6 +180,6 @@ func (m *mutation) giveUp(ctx context.Context, conflict *boardpb.Result) error {
 		m.console.Warn("warning: the conflict was not recorded: %v", err)
 	}
 	conflict.Message = "others changed " + m.key + " during all four tries, so nothing was written"
-	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --literal --wait 5m} -- raftboard mutate …", m.key)
+	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --literal --wait 5m} -- ", m.key) + m.console.Hint("{mutate $key} -- CMD", m.key)
 	return &exitcode.Refused{Result: conflict}
 }

@@ -1,6 +1,8 @@
 package data
 
 import (
+	"github.com/spf13/cobra"
+
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/program"
@@ -36,6 +38,7 @@ func (m *mutation) checkProgram() error {
 }
 
 // misplacedCommand explains a call that lacks the key, the -- or the command.
-func misplacedCommand() error {
-	return exitcode.Usagef("raftboard mutate KEY --default 0 -- jq .+1", "mutate needs one key, then --, and then a command")
+func (m *mutation) misplacedCommand(c *cobra.Command) error {
+	m.console.Command = c // this is still unset after an unknown flag, and hints need it for the global flags
+	return exitcode.Usagef(m.console.Hint("{mutate KEY} --default 0 -- jq .+1"), "mutate needs one key, then --, and then a command")
 }

@@ -54,24 +54,30 @@ func Translation(cmd *cobra.Command, unknownFlag string) string {
 		words := slices.Concat(path, cmd.Flags().Args())
 		for length := min(2, len(words)); length > len(path); length-- {
 			if row, known := meant.FindWord(strings.Join(words[:length], " ")); known {
-				return withNote("raftboard ", row.Command, row.Note)
+				if row.Command != "" {
+					row.Command = cmd.Root().Name() + " " + row.Command
+				}
+				return withNote(row.Command, row.Note)
 			}
 		}
 		return ""
 	}
 	row, _ := meant.FindFlag(strings.Join(path, " "), unknownFlag, func(name string) bool { return cmd.Flag(name) != nil })
-	return withNote("use ", row.Ours, row.Note)
+	if row.Ours != "" {
+		row.Ours += "?"
+	}
+	return withNote(row.Ours, row.Note)
 }
 
-func withNote(lead, ours, note string) string {
+func withNote(ours, note string) string {
 	note = hint.Local.Reword(note)
 	switch {
 	case ours == "":
 		return note
 	case note == "":
-		return lead + ours
+		return ours
 	}
-	return lead + ours + "   (" + note + ")"
+	return ours + "   (" + note + ")"
 }
 
 // isUnknownCommand tells whether a word is left over where only a command can stand.
