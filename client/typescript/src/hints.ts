@@ -66,6 +66,13 @@ export function withCommandsForRoom(error: RaftboardError, board: string): Raftb
   return withHint(error, `${look}; if the nodes have the room, raise the budget with \`raftboard node settings ${field}=SIZE\``);
 }
 
+/** Names the method for a pattern, if a method for one key has got one. */
+export function withPatternCall(error: RaftboardError, method: string, path: string): RaftboardError {
+  const pattern = /^keys\/(.*\*.*)/.exec(path)?.[1];
+  const call = method === "DELETE" ? "deleteAll" : "list";
+  return pattern ? withHint(error, `this takes one key, and \`await board.${call}("${pattern}")\` a pattern`) : error;
+}
+
 /** Adds this package's call for the namespace that the node suggests, if it does. */
 export function withDeclaration(error: RaftboardError): RaftboardError {
   const { hint, add_namespace: space } = error.details;

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
-import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint } from "./hints.js";
+import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withPatternCall } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
@@ -198,6 +198,7 @@ export class Session {
       return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#inFlight.take(run));
     } catch (error) {
       if (!call.isAnyRoute && mayBeFromOlderNode(error)) throw withHint(error, NEEDS_NEWER_NODES);
+      if (hasCode(error, "bad_key")) throw withPatternCall(error, method, path);
       if (path.startsWith("/")) throw error; // The hints below name this client's board, and such a path may be about another.
       if (hasCode(error, "limit_board_bytes", "limit_attachments")) throw withCommandsForRoom(error, this.board);
       throw hasCode(error, "undeclared_namespace") ? withDeclaration(error) : error;

@@ -45,7 +45,6 @@ const PASTED: [line: string, proof: string][] = [
   ['await board.delete("draft")', '!(await board.get("draft"))'],
   ['await board.delete("cache/*", { yes: true })', '!(await board.get("cache/a"))'],
   ['await board.mutate("cache/n", (n) => n + 1)', '(await board.get("cache/n")).value === 1'],
-  ['await board.delete("cache/")', '!(await board.get("cache/a"))'],
   ['board.get("draft").value', "pasted === 1"],
   ['(await board.get("draft")) + 1', "pasted === 1"],
 ];

@@ -98,7 +98,9 @@ def _check_signature(
     except TypeError as error:
         unknown = [name for name in options if name not in parameters and method != "request"]
         # The dict drops repeated advice. If no keyword is unknown, the name "" yields the method's usage.
-        advice = dict.fromkeys(_keyword_advice(name, parameters) or _usage(method, signature) for name in unknown or [""])
+        advice = dict.fromkeys(
+            _keyword_advice(name, parameters) or _usage(method, signature) for name in unknown or [""]
+        )
         problem = f"{method}() takes no {' or '.join(map(repr, unknown))}" if unknown else f"{method}(): {error}"
         raise TypeError(f"{problem}: {'; '.join(advice)}") from None
 

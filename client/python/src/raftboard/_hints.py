@@ -13,6 +13,9 @@ def python_hint(problem: Object, request: Request) -> str:
     route, _, named = request.path.partition("/")
     if (code, field, route) == ("bad_request", "if_version", "keys"):
         return delete_hint(named) if request.method == "DELETE" else replace_hint(named)
+    if (code, route) == ("bad_key", "keys") and "*" in named:
+        call = f"board.delete_all({named!r})" if request.method == "DELETE" else f"board.entries({named!r})"
+        return f"this takes one key, and `{call}` a pattern"
     if code == "wrong_mode" and field and field != _MODE_OF_ROUTE.get(route, field):
         calls = _CALLS_OF_MODE.get(field, "board.set")
         return f"{key} takes {calls}; board.prompt() lists the other keys"
