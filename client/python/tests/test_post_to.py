@@ -211,7 +211,7 @@ def test_any_key_needs_no_namespaces(any_key_url):
         assert board.work("sms", str, until_empty=True).done == 0
         with pytest.raises(raftboard.NotGranted), board.claim("faxes"):
             pass
-        with pytest.raises(raftboard.Error, match=r"\(add an item .*post_to\('emails', value\)"):
+        with pytest.raises(raftboard.Error, match="emails is the name of a queue: post to it"):
             board.post("emails", 1)
         for queue in "emails", "sms", "faxes":
             board.post_to(queue, 1)

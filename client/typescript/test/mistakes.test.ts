@@ -102,7 +102,7 @@ describe("a first program", { concurrency: true }, () => {
     await assert.rejects(board.request("DELETE", "locks"), /board.lock/);
   });
 
-  test("can declare its keys with the commands that the errors name", async () => {
+  test("can declare its keys with the calls that the errors name", async () => {
     const { board, command } = await freshBoard(node, "flat/*:mode=shared");
     const calls = {
       "status:mode=shared": () => board.set("status", 1),
@@ -113,7 +113,7 @@ describe("a first program", { concurrency: true }, () => {
       "chores/**:mode=leased": () => board.work("chores/*", () => 1, draining),
     };
     for (const [setting, call] of Object.entries(calls)) {
-      await assert.rejects(call, (error) => /raftboard board settings -b \S+ '?([^'`]+)/.exec(String(error))?.[1] === setting);
+      await assert.rejects(call, (error) => String(error).includes(`addNamespace("${setting.replace(":mode=", '", "')}")`));
     }
     await command("board", "settings", ...Object.keys(calls));
     for (const call of Object.values(calls)) await call();
