@@ -89,7 +89,7 @@ func (m *mutation) valueIfMissing() ([]byte, error) {
 	}
 	value := []byte(*m.initial)
 	err := userfile.Value{Field: "--default", Argument: true}.Check(value)
-	return value, cli.Hinted(err, "put JSON in single quotes; for plain text: "+m.lineWithText(true))
+	return value, cli.Hinted(err, "put JSON in single quotes; for plain text, add --text before --")
 }
 
 func (m *mutation) apply(ctx context.Context, generation uint64) error {
@@ -180,6 +180,6 @@ func (m *mutation) giveUp(ctx context.Context, conflict *boardpb.Result) error {
 		m.console.Warn("warning: the conflict was not recorded: %v", err)
 	}
 	conflict.Message = "others changed " + m.key + " during all four tries, so nothing was written"
-	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --literal --wait 5m} -- ", m.key) + m.line()
+	conflict.Hint = m.console.Hint("run it again, or let all writers take turns: {lock $key --literal --wait 5m} -- ", m.key) + m.console.Hint("{mutate $key} -- CMD", m.key)
 	return &exitcode.Refused{Result: conflict}
 }
