@@ -12,7 +12,7 @@ import (
 )
 
 // ErrPartial says that PostAll, Cancel, Retry or Edit went through all its items, and had to leave some as they were. The others are
-// changed, and the call's first result counts both.
+// changed, and the call's first result counts both. From [Board.Results], it says that some items are not done.
 var ErrPartial = errors.New("some of the items were left as they were")
 
 // AllowPartial is for a caller to whom a part is enough, or who reports the rest itself. It takes what a call has returned, and

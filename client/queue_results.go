@@ -3,24 +3,68 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
 
-// ResultsPage reads one page of Results.
+// ResultsPage reads one page of PartialResults.
 func (b *Board) ResultsPage(ctx context.Context, q *wirepb.ResultsQuery, opts ReadOptions) (*wirepb.ResultsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Results{Results: q}})
 	return resp.GetResults(), at, err
 }
 
-// Results yields the done items of a pattern with their inputs and results, in the order of their
-// keys. It reads page by page, so it may miss an item that is completed or purged meanwhile. An
-// error ends the sequence. Queue tells how many items are not done.
+// Results yields the items of a pattern with their inputs and results, in the order of their keys. If some of the items are not done,
+// including parked and cancelled ones, it yields only an error that is [ErrPartial]. Call [Board.WaitForQueue] first to wait for them, or
+// use [Board.PartialResults]. The error comes last if an item is retried during the listing. An error ends the sequence.
 func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
+	return func(yield func(*wirepb.ItemResult, error) bool) {
+		// The count comes first. Otherwise an item that is completed behind the page being read would be neither listed nor counted.
+		counted, err := b.countAllDone(ctx, pattern, opts)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		listed := uint64(0)
+		for item, err := range b.PartialResults(ctx, pattern, opts) {
+			if !yield(item, err) || err != nil {
+				return
+			}
+			listed++
+		}
+		if listed >= counted {
+			return
+		}
+		if _, err := b.countAllDone(ctx, pattern, opts); err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// countAllDone counts the items of a pattern, and fails unless all are done.
+func (b *Board) countAllDone(ctx context.Context, pattern string, opts ReadOptions) (uint64, error) {
+	queue, _, err := b.Queue(ctx, pattern, opts)
+	if err != nil {
+		return 0, err
+	}
+	c := queue.GetCounts()
+	canRun := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked()
+	if canRun+c.GetParked()+c.GetCancelled() == 0 {
+		return c.GetDone(), nil
+	}
+	return 0, &Error{cause: ErrPartial, Result: &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Counts: c,
+		Message: fmt.Sprintf("not all items of %s are done: %d unfinished, %d parked, %d cancelled", pattern, canRun, c.GetParked(), c.GetCancelled()),
+		Hint:    "wait with WaitForQueue and retry the parked items, or call PartialResults if the done ones are enough"}}
+}
+
+// PartialResults yields the items of a pattern that are done so far, and leaves out the others. It reads page by page, so it may miss
+// an item that is completed or purged meanwhile. An error ends the sequence.
+func (b *Board) PartialResults(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
 		for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern}, opts) {
 			if err != nil {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"math"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -25,13 +26,30 @@ func (b *Board) Project(ctx context.Context, q *wirepb.ProjectQuery, opts ReadOp
 	return resp.GetProject(), at, err
 }
 
-// Threads lists the threads of a desk that were answered last; limit nil is 5, at most 50.
-func (b *Board) Threads(ctx context.Context, desk string, limit *uint32, opts ReadOptions) ([]*wirepb.ThreadRow, Read, error) {
-	page, at, err := b.ThreadPage(ctx, &wirepb.ThreadsQuery{Desk: desk, Limit: limit}, opts)
-	return page.GetThreads(), at, err
+// Threads lists the threads of a desk, first those that were answered last. With a nil limit it lists all.
+func (b *Board) Threads(ctx context.Context, desk string, limit *uint32, opts ReadOptions) (all []*wirepb.ThreadRow, at Read, _ error) {
+	wanted := uint32(math.MaxUint32)
+	if limit != nil {
+		wanted = *limit
+	}
+	for before := uint64(0); ; {
+		page, read, err := b.ThreadPage(ctx, &wirepb.ThreadsQuery{Desk: desk, Limit: new(wanted), Before: before}, opts)
+		if err != nil {
+			return nil, read, err
+		}
+		if before == 0 {
+			at = read
+		}
+		all = append(all, page.GetThreads()...)
+		wanted -= uint32(len(page.GetThreads()))
+		before = page.GetNext()
+		if before == 0 || wanted == 0 {
+			return all, at, nil
+		}
+	}
 }
 
-// ThreadPage is Threads with paging: pass the answer's Next as the next query's Before, until it is 0.
+// ThreadPage reads one page of Threads, with 5 threads by default and at most 50. Pass the answer's Next as the next query's Before, until it is 0.
 func (b *Board) ThreadPage(ctx context.Context, q *wirepb.ThreadsQuery, opts ReadOptions) (*wirepb.ThreadsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Threads{Threads: q}})
 	return resp.GetThreads(), at, err

@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
+	wirepb "raftboard/transport/pb"
 )
 
 // Item is a piece of work to post.
@@ -80,12 +81,21 @@ type Result[T any] struct {
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }
 
-// Results yields the done items of a key or pattern, in the order of their keys. To wait for the others first, call
-// b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error, after which you may go on.
+// Results yields the items of a key or pattern, in the order of their keys. If some are not done, it yields only [client.ErrPartial].
+// To wait for them first, call b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error, after which you
+// may go on.
 func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
+	return decodeResults[T](ctx, b, pattern, b.board.Results(ctx, pattern, client.ReadOptions{}))
+}
+
+// PartialResults is Results for the items that are done so far. It leaves out the others.
+func PartialResults[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
+	return decodeResults[T](ctx, b, pattern, b.board.PartialResults(ctx, pattern, client.ReadOptions{}))
+}
+
+func decodeResults[T any](ctx context.Context, b *Board, pattern string, items iter.Seq2[*wirepb.ItemResult, error]) iter.Seq2[Result[T], error] {
 	return func(yield func(Result[T], error) bool) {
-		b.noteUnfinished(ctx, pattern)
-		for item, err := range b.board.Results(ctx, pattern, client.ReadOptions{}) {
+		for item, err := range items {
 			notes := &boardpb.InputNotes{Gaps: item.GetGaps()}
 			if mark := cmp.Or(item.GetResultMark(), item.GetInputMark()); mark != nil {
 				notes.Marks = append(notes.Marks, mark)

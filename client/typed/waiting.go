@@ -124,14 +124,6 @@ func (b *Board) countUnfinished(ctx context.Context, pattern string) int {
 	return int(counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked() + counts.GetParked())
 }
 
-// noteUnfinished warns if some items are not done, because the caller could take a part of the results for all of them.
-func (b *Board) noteUnfinished(ctx context.Context, pattern string) {
-	if n := b.countUnfinished(ctx, pattern); n > 0 {
-		slog.Warn("raftboard: the results leave out the items that are not done; wait for the workers, and retry parked items",
-			"pattern", pattern, "items", n)
-	}
-}
-
 // noteNearMiss is for a worker that has run no job. It warns if unfinished items lie below the keys that the pattern matches.
 func (b *Board) noteNearMiss(ctx context.Context, pattern string) {
 	if strings.HasSuffix(pattern, "**") {

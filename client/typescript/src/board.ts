@@ -391,14 +391,16 @@ export class Board {
     return postList((body) => this.#send("POST", "items", { body, query: { lease }, signal }), list, bodies, waitMs, signal);
   }
 
-  /** Lists the done items by key. With `waitMs`, which may be Infinity, it first waits until no item can end by itself. */
+  /**
+   * Lists the items with their results, by key. If some are not done, it throws the code "wrong_state", unless `partial` leaves them out.
+   * With `waitMs`, which may be Infinity, it first waits until no item can end by itself.
+   */
   results<Result = unknown, Input = unknown>(
     pattern: string,
-    options: Abortable & { waitMs?: number } = {},
+    options: Abortable & { waitMs?: number; partial?: boolean } = {},
   ): AsyncGenerator<api.ItemResult<Result, Input>> {
     refuseUnknownOptions("results", options);
-    const { waitMs, signal } = options;
-    const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { waitMs, signal, headers: this.#origin() });
+    const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { ...options, headers: this.#origin() });
     return guidedResults(pattern, rows);
   }
 

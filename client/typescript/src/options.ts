@@ -33,7 +33,7 @@ const OPTIONS = {
   result: ["timeoutMs", "signal"],
   postAll: ["child", "waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
-  results: ["waitMs", "signal"],
+  results: ["waitMs", "partial", "signal"],
   work: ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"],
   waitFor: ["timeoutMs", "partial"],
   answer: ["signal", "idempotencyKey"],

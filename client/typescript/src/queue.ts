@@ -17,16 +17,14 @@ export async function countQueue(session: Session, pattern: string, postedBefore
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
 }
 
-/** Warns if some items are not done, because the caller could take a part of the results for all of them. */
-async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
-  // An error is ignored here, because the read of the results follows, and reports an outage or a refusal.
-  const queue = await session.send("GET", "queue", { ...call, query: { pattern } }).catch(() => undefined);
-  if (!queue) return;
-  const { ready, delayed, blocked, held, parked } = queue.counts;
-  const unfinished = ready + delayed + blocked + held + parked;
-  if (!unfinished) return;
-  const missing = `the results of ${pattern} leave out the items that are not done (${unfinished}, of which ${parked} parked)`;
-  session.warnSeldom(`unfinished ${pattern}`, `${missing}: wait for them with waitMs, and retry those that are parked`);
+/** Counts the items, and throws unless all are done, because the caller would take a part of the results for all of them. */
+async function countAllDone(session: Session, pattern: string, call: Call): Promise<number> {
+  const { counts } = await session.send("GET", "queue", { ...call, query: { pattern } });
+  const leftOut = ["ready", "held", "delayed", "blocked", "parked", "cancelled"].filter((status) => counts[status]);
+  if (!leftOut.length) return counts.done;
+  const message = `not all items of ${pattern} are done: ${leftOut.map((status) => `${counts[status]} ${status}`).join(", ")}`;
+  const hint = "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
+  throw failure("wrong_state", message, hint, { counts });
 }
 
 async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
@@ -48,9 +46,11 @@ async function awaitEnd(session: Session, pattern: string, waitMs: number, call:
   }
 }
 
-export async function* readResults<Row>(session: Session, pattern: string, { waitMs, signal, headers }: Call): AsyncGenerator<Row> {
+export async function* readResults<Row>(session: Session, pattern: string, options: Call & { partial?: boolean }): AsyncGenerator<Row> {
+  const { waitMs, partial, signal, headers } = options;
   if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers });
-  else await warnOfUnfinished(session, pattern, { signal });
+  // The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
+  let unlisted = partial ? 0 : await countAllDone(session, pattern, { signal });
   let after: string | undefined;
   do {
     const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });
@@ -61,6 +61,8 @@ export async function* readResults<Row>(session: Session, pattern: string, { wai
       for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
       yield withoutValue(row, "a row of the results has no member value: write row.result, or row.input");
     }
+    unlisted -= page.results.length;
     after = page.next;
   } while (after);
+  if (unlisted > 0) await countAllDone(session, pattern, { signal }); // An item may have been retried before its page was read.
 }

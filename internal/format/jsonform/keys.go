@@ -84,7 +84,8 @@ func ChangeWord(it *wirepb.DiffItem) string {
 	return EnumWord(it.GetChange().String(), "CHANGE_")
 }
 
-func diffObject(it *wirepb.DiffItem) Object {
+// DiffItem is one key that differs between two revisions.
+func DiffItem(it *wirepb.DiffItem) Object {
 	o := Obj("key", it.GetKey(), "change", ChangeWord(it))
 	if it.GetBefore() != nil {
 		o.Add("before", MarkedEntry(it.GetBefore(), it.GetBeforeMark()))
@@ -97,7 +98,7 @@ func diffObject(it *wirepb.DiffItem) Object {
 
 // Diff is a page of the keys that differ between two revisions.
 func Diff(from, to uint64, items []*wirepb.DiffItem, next string) Object {
-	o := Obj("from_rev", from, "to_rev", to, "keys", Each(items, diffObject))
+	o := Obj("from_rev", from, "to_rev", to, "keys", Each(items, DiffItem))
 	o.AddSet("next", next)
 	return o
 }

@@ -36,7 +36,7 @@ func queueRoutes() group {
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders"},
-		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
+		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results; all_done on the first page says whether all are",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
 				" all_done?:bool counts?:Counts feeders?:Feeders note?"},
 		{method: "GET", path: onBoard + "/results/{key...}", id: "getResult", summary: "Wait for the result of one item",
@@ -188,11 +188,18 @@ func listResults(q *request, in *struct {
 	queuePattern
 	itemPage
 	Unfinished bool    `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
-	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item, nor one that feeds it through a trigger, can end by itself and the queue is not open; at most 600,000. The answer then has all_done."`
+	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item, nor one that feeds it through a trigger, can end by itself and the queue is not open; at most 600,000."`
 }) (jsonform.Object, error) {
 	ended, err := q.awaitResults(in.Pattern, in.WaitMs)
 	if err != nil {
 		return nil, err
+	}
+	// The first page says whether the listing will have every item. The count comes before the read, because a later one would
+	// miss the items that finish behind a page that has been read.
+	if in.WaitMs == nil && in.After == "" {
+		if ended, err = q.countResults(in.Pattern, in.Unfinished, q.readOptions(in.reading)); err != nil {
+			return nil, err
+		}
 	}
 	query := &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Unfinished: in.Unfinished}
 	page, read, err := q.board.ResultsPage(q.ctx, query, q.readOptions(in.reading))
@@ -216,20 +223,21 @@ func listResults(q *request, in *struct {
 		o.Add("unfinished", jsonform.Each(unfinished, jsonform.ItemWithStatus))
 	}
 	o.AddSet("next", page.Next)
-	if showsOnlyDone := !in.Unfinished && in.WaitMs == nil; showsOnlyDone && page.Next == "" {
-		o.AddSet("note", q.noteOnUnfinished(in.Pattern, q.readOptions(in.reading)))
-	}
 	return slices.Concat(o, jsonform.Removed(page.Removed), ended), nil
 }
 
-// noteOnUnfinished keeps a short list of results from looking complete.
-func (q *request) noteOnUnfinished(pattern string, opts client.ReadOptions) string {
-	queue, _, _ := q.board.Queue(q.ctx, pattern, opts) // without an answer there is no note
-	total, statuses := jsonform.Unfinished(queue.GetCounts())
-	if total == 0 {
-		return ""
+// countResults returns the members that keep a part of the results from looking like all of them.
+func (q *request) countResults(pattern string, listsUnfinished bool, opts client.ReadOptions) (jsonform.Object, error) {
+	queue, _, err := q.board.Queue(q.ctx, pattern, opts)
+	if err != nil {
+		return nil, err
 	}
-	return "some items are not done (" + statuses + "); the parameter wait_ms=60000 waits for them, and unfinished lists them"
+	total, statuses := jsonform.Unfinished(queue.GetCounts())
+	o := jsonform.Obj("all_done", total == 0, "counts", jsonform.Counts(queue.Counts))
+	if total > 0 && !listsUnfinished {
+		o.Add("note", "some items are not done ("+statuses+"); the parameter wait_ms=60000 waits for them, and unfinished lists them")
+	}
+	return o, nil
 }
 
 // purgeItems purges in several commands, whose idempotency keys are derived from the caller's.

@@ -8,7 +8,7 @@ from typing import Protocol, Self
 from ._client import Client
 from ._config import setting
 from ._engine import log, now
-from ._errors import RateLimited, Unavailable
+from ._errors import Error, RateLimited, Unavailable
 from ._holding import JobAgent
 from ._jobagent import separate_job
 from ._lease import Grant
@@ -222,11 +222,17 @@ class InboxCalls(Client):
             await self.mark_read(news=news.rev, lease=lease)
         return news
 
-    async def who(self) -> list[Agent]:
-        """List who is on the board or has left it within the last hour, and what each one does."""
-        answer = await self._send(get("who", limit=MAX_AGENTS))
-        if answer["total"] > len(answer["agents"]):
-            log.warning("who lists the %d of %d agents that were seen last", len(answer["agents"]), answer["total"])
+    async def who(self, *, limit: int | None = None) -> list[Agent]:
+        """List who is on the board or has left it within the last hour, and what each one does.
+
+        `limit` keeps only so many of those that were seen last. Without it, more than 1,000 agents raise an Error.
+        """
+        if limit is not None and not 1 <= limit <= MAX_AGENTS:
+            raise ValueError(f"limit must be from 1 to {MAX_AGENTS}")
+        answer = await self._send(get("who", limit=limit or MAX_AGENTS))
+        if limit is None and answer["total"] > len(answer["agents"]):
+            message = f"the board lists only {len(answer['agents'])} of its {answer['total']} agents"
+            raise Error.make("too_large", message, f"pass limit={MAX_AGENTS} for those that were seen last")
         return [Agent.parse(row) for row in answer["agents"]]
 
     async def _accepted(self, request: Request) -> Object:

@@ -54,13 +54,20 @@ def _removed(page: Object) -> Removed:
 
 class ResultCalls(Client):
     async def results(
-        self, pattern: str, *, order: Literal["key", "posted"] = "key", unfinished: bool = False, wait: float = 0
+        self,
+        pattern: str,
+        *,
+        order: Literal["key", "posted"] = "key",
+        unfinished: bool = False,
+        partial: bool = False,
+        wait: float = 0,
     ) -> AsyncIterator[ItemResult]:
-        """Iterate over the done items, in the order of their keys or of their posting.
+        """Iterate over the items with their results, in the order of their keys or of their posting.
 
-        `unfinished` adds the other items, each with its `status` and `reason`. For the order of posting,
-        all rows are first read into a temporary file. A warning is logged if items were removed,
-        or are left out because they are not done.
+        If some are not done, including parked and cancelled ones, it raises an Error with the code "wrong_state"
+        before the first row. `partial` leaves those out instead, and `unfinished` lists them too, each with its
+        `status` and `reason`. For the order of posting, all rows are first read into a temporary file.
+        A warning is logged if items were removed.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
         It also waits for items whose completion will make a trigger post to the pattern, if they exist now and can run.
@@ -70,31 +77,39 @@ class ResultCalls(Client):
             raise ValueError('order must be "key" or "posted"')
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
+        if partial and unfinished:
+            raise ValueError("unfinished lists the items that are not done, and partial leaves them out: pass only one")
         pattern = await self._run(queue_pattern(self._session, pattern))
         if wait:
             await self._await_end(pattern, wait)
-        elif not unfinished:
-            await self._warn_of_unfinished(pattern)
+        # The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
+        unlisted = 0 if partial or unfinished else await self._count_all_done(pattern, warn_if_none=not wait)
         rows = self._result_rows(pattern, unfinished)
         async for row in _as_posted(rows) if order == "posted" else rows:
+            unlisted -= 1
             yield ItemResult.parse(row)
+        if unlisted > 0:  # An item may have been retried before its page was read.
+            await self._count_all_done(pattern, warn_if_none=False)
 
     async def removed(self, pattern: str) -> Removed:
         """Count the items of a pattern that were removed, and so are missing from `results`."""
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
 
-    async def _warn_of_unfinished(self, pattern: str) -> None:
-        """Warn of items that are not done. Call this before reading the rows, or it misses an item that ends later."""
-        counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
-        if not any(counts.values()):
-            log.warning("no item matches %s, so there are no results", pattern)
+    async def _count_all_done(self, pattern: str, *, warn_if_none: bool) -> int:
+        """Count the items of a pattern, and raise unless all are done."""
+        queue = await self._send(get("queue", pattern=pattern))
+        counts = Counts.parse(queue["counts"])
         if left_out := [f"{count} {status}" for status, count in counts.items() if count and status != "done"]:
-            log.warning(
-                "the results of %s leave out items that are not done (%s): "
-                "pass unfinished=True to list them, or wait=SECONDS to wait for those that can still run",
-                pattern,
-                ", ".join(left_out),
+            raise Error.make(
+                "wrong_state",
+                f"not all items of {pattern} are done: {', '.join(left_out)}",
+                "pass wait=SECONDS to wait for those that can still run, unfinished=True to list them too, "
+                "or partial=True if the done ones are enough",
+                counts=queue["counts"],
             )
+        if warn_if_none and not counts["done"]:
+            log.warning("no item matches %s, so there are no results", pattern)
+        return counts["done"]
 
     async def _await_end(self, pattern: str, wait: float) -> None:
         deadline, triggers = now() + wait, TriggerWait(pattern)

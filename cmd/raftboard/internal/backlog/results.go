@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -12,10 +13,10 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
@@ -29,19 +30,21 @@ const (
 )
 
 type resultFlags struct {
-	order                  string
-	sums                   []string
-	all, inputColumns, bom bool
-	follow, untilEmpty     bool
-	text                   bool
-	count                  uint
-	wait                   time.Duration
-	waits                  bool                 // --wait was given, perhaps as 0
-	files                  *transfer.Downloader // nil without --download
+	order              string
+	sums               []string
+	all, partial       bool
+	inputColumns, bom  bool
+	follow, untilEmpty bool
+	text               bool
+	count              uint
+	wait               time.Duration
+	waits              bool                 // --wait was given, perhaps as 0
+	files              *transfer.Downloader // nil without --download
 }
 
 func (f resultFlags) check(form render.Form) error {
 	needsWholeList := f.all || f.inputColumns || f.order != orderByKey
+	allowsUnfinished := f.follow || f.all || f.partial
 	switch {
 	case f.order != orderByKey && f.order != orderByPosting:
 		return exitcode.Usagef("--order posted", "--order %q is neither key nor posted", f.order)
@@ -51,8 +54,10 @@ func (f resultFlags) check(form render.Form) error {
 		return exitcode.Usagef("add --follow", "--until-empty and --count say when --follow ends")
 	case f.wait < 0:
 		return exitcode.Usagef("--wait 1h", "--wait %v is below zero", f.wait)
-	case f.text && (f.follow || f.all):
-		return exitcode.Usagef("leave out --text", "--text prints the result of one item, so it cannot take --follow or --all")
+	case f.all && f.partial:
+		return exitcode.Usagef("leave out one of them", "--all prints the unfinished items, and --partial leaves them out")
+	case f.text && allowsUnfinished:
+		return exitcode.Usagef("leave out --text", "--text prints the result of one item, so it cannot take --follow, --all or --partial")
 	case f.text && form == render.FormCSV:
 		return exitcode.Usagef("leave out one of them", "--text prints only the result, and -o csv prints a table")
 	case f.waits && f.follow:
@@ -69,9 +74,11 @@ func (a *app) resultsCommand() *cobra.Command {
 	var download string
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
-		Long: `Standard error counts the items that are unfinished, cancelled or removed. With -o csv, each field
-of the results gets a column, and text that a spreadsheet would run as a formula gets a leading
-apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
+		Long: `If the output leaves out items that are unfinished, parked or cancelled, results exits with 4,
+unless you give --partial. Standard error counts those items, and the removed ones.
+
+With -o csv, each field of the results gets a column, and text that a spreadsheet would run as a formula
+gets a leading apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
 
 --wait prints once no item can still finish and the queue is not open. It exits with 0 if all items
 are done, 4 if some are not, 3 if none matches, and 124 if the time runs out first. It also waits for
@@ -79,7 +86,7 @@ the items that triggers owe, and for those that feed PATTERN through triggers, i
 
 --download writes the files of each result to DIR/KEY/NAME before it prints the item, and skips those
 that are there already. It overwrites nothing. It goes on past a file that it cannot get, and then exits with 1.`,
-		Example: `raftboard results 'claims/*'
+		Example: `raftboard results 'claims/*' --partial
 raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
@@ -108,6 +115,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs := c.Flags()
 	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
 	fs.BoolVar(&f.all, "all", false, "also print unfinished and cancelled items, with their status and reason")
+	fs.BoolVar(&f.partial, "partial", false, "print the items that are done so far, and exit with 0 even if others are not")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
@@ -150,45 +158,77 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		return err
 	}
 	defer a.console.SayRev(read.Rev)
-	switch notDone, statuses := jsonform.Unfinished(queue.GetCounts()); {
-	case notDone > 0:
-		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
-	case totals.done == 0 && jsonform.RemovedText(totals.removed) == "":
-		a.console.Warn("no item matches %s", pattern)
-	}
 	if queue.GetOpen() {
 		a.console.Warn("the queue is open, so more items are coming")
 	}
-	return nil
+	if queue, err = a.recountIfShort(ctx, b, pattern, queue, totals); err != nil {
+		return err
+	}
+	notDone, _ := jsonform.Unfinished(queue.GetCounts())
+	if notDone == 0 && totals.done == 0 && jsonform.RemovedText(totals.removed) == "" {
+		a.console.Warn("no item matches %s", pattern)
+	}
+	return a.reportNotDone(pattern, totals.done, queue, f)
+}
+
+// recountIfShort counts the queue again if the listing had fewer done items than the first count. One of them may have been retried
+// before its page was read.
+func (a *app) recountIfShort(ctx context.Context, b *client.Board, pattern string, queue *wirepb.QueueAnswer, totals resultTotals) (*wirepb.QueueAnswer, error) {
+	if uint64(totals.done) >= queue.GetCounts().GetDone() {
+		return queue, nil
+	}
+	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+	return queue, cli.Refused(err)
+}
+
+// reportNotDone counts the items that are not done. It fails if the output leaves them out, and the caller has not asked for that.
+func (a *app) reportNotDone(pattern string, done int, queue *wirepb.QueueAnswer, f resultFlags) error {
+	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
+	if notDone == 0 {
+		return nil
+	}
+	counts := fmt.Sprintf("%d done, %d not done (%s)", done, notDone, statuses)
+	if f.all || f.partial {
+		a.console.Warn("%s", counts)
+		return nil
+	}
+	advice := "add --partial if the done items are enough, or --wait 1h to wait for the others"
+	if !client.MoreToCome(queue) {
+		advice = a.console.Hint("add --partial if the done items are enough; see why the others cannot finish: {results $pattern --all}", pattern)
+	}
+	return cli.Incomplete(counts, advice)
 }
 
 // printResults prints the items of a queue that has just been counted, and warns of what the output lacks.
 func (a *app) printResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, queue *wirepb.QueueAnswer) (resultTotals, error) {
 	notDone, _ := jsonform.Unfinished(queue.GetCounts())
 	rows := a.newResultRows(f)
-	spool := &resultSpool{memory: spoolMemory}
-	spool.records.NoDisk = func(cause error) {
-		a.console.Warn("note: the results stay in memory (%v); set %s to a folder with room for them", cause, hint.Local.Choose("TMPDIR", "TMP"))
-	}
-	defer spool.close()
-	// The spool collects the items, for output that needs them all first: another order, one document, or CSV.
-	// Otherwise each item is printed as it is read.
-	take := spool.add
-	if f.order == orderByKey && !rows.isDocument() && a.console.Out.Form != render.FormCSV {
-		take = rows.print
+	defer rows.Close()
+	kept := spool.NewSorted[*wirepb.ItemResult](a.console.NoteNoDisk)
+	defer kept.Close()
+	// CSV and the order of posting need all items before they can print one. Otherwise each item is printed as it is read.
+	take := rows.print
+	switch {
+	case f.order == orderByPosting: // the oldest items may have no recorded position, so they come first, by key
+		take = func(item *wirepb.ItemResult) error { return kept.Add(spool.Rank(item.PostedPos), item) }
+	case a.console.Out.Form == render.FormCSV:
+		take = func(item *wirepb.ItemResult) error { return kept.Add("", item) }
 	}
 	totals, err := a.readResults(ctx, b, pattern, f, take)
 	if err != nil {
 		return totals, err
 	}
-	if f.order == orderByPosting {
-		spool.sortByPosting()
-	}
 	summary := append(jsonform.Obj("not_done", notDone), jsonform.Removed(totals.removed)...)
 	summary.AddSet("cancelled", queue.GetCounts().GetCancelled())
 	summary.AddSet("open", queue.GetOpen())
 	summary = append(summary, jsonform.StillToPost(queue)...)
-	if err := a.printSpooled(spool, rows, render.From(summary)); err != nil {
+	summary.Add("results", nil)
+	if a.console.Out.Form == render.FormCSV {
+		err = a.printSheet(kept, f)
+	} else if err = eachResult(kept, rows.print); err == nil {
+		err = rows.End(render.From(summary))
+	}
+	if err != nil {
 		return totals, err
 	}
 	if totals.incomplete > 0 {
@@ -237,21 +277,27 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 	return totals, nil
 }
 
-func (a *app) printSpooled(spool *resultSpool, rows resultRows, summary render.Object) error {
-	out := a.console.Out
-	direct, buffered := out.Out, bufio.NewWriterSize(out.Out, 64<<10)
-	out.Out = buffered
-	defer func() { out.Out = direct }()
-	var err error
-	if out.Form == render.FormCSV {
-		sheet := newResultSheet(out, rows.flags)
-		if err = spool.each(sheet.learn); err == nil {
-			err = cmp.Or(sheet.printHeader(), spool.each(sheet.print))
+func eachResult(kept *spool.Sorted[*wirepb.ItemResult], visit func(*wirepb.ItemResult) error) error {
+	for item, err := range kept.All() {
+		if err == nil {
+			err = visit(item)
 		}
-	} else {
-		err = cmp.Or(rows.begin(summary, "results"), spool.each(rows.print), rows.end())
+		if err != nil {
+			return err
+		}
 	}
-	return cmp.Or(err, buffered.Flush())
+	return nil
+}
+
+func (a *app) printSheet(kept *spool.Sorted[*wirepb.ItemResult], f resultFlags) error {
+	out := *a.console.Out
+	buffered := bufio.NewWriterSize(out.Out, 64<<10)
+	out.Out = buffered
+	sheet := newResultSheet(&out, f)
+	if err := eachResult(kept, sheet.learn); err != nil {
+		return err
+	}
+	return cmp.Or(sheet.printHeader(), eachResult(kept, sheet.print), buffered.Flush())
 }
 
 // warnRemoved says how many matching items the output lacks, and reports whether there are any.
@@ -299,7 +345,7 @@ func reasonOf(item *wirepb.ItemResult) string {
 
 // resultRows prints results in every form but CSV.
 type resultRows struct {
-	*rowStream
+	*spool.Rows
 	flags resultFlags
 }
 
@@ -311,7 +357,7 @@ func (a *app) newResultRows(f resultFlags) resultRows {
 	for _, name := range f.sums {
 		columns = append(columns, strings.ToUpper(name))
 	}
-	return resultRows{a.newRowStream(columns...), f}
+	return resultRows{spool.NewRows(a.console.Out, "results", a.console.NoteNoDisk, columns...), f}
 }
 
 func (r resultRows) print(item *wirepb.ItemResult) error {
@@ -319,8 +365,8 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	if r.flags.all {
 		o = jsonform.ItemWithStatus(item)
 	}
-	if r.out.Machine() {
-		return r.add(render.From(o), item.Key)
+	if r.Machine() {
+		return r.Add(render.From(o), item.Key)
 	}
 	cell := func(value render.Raw, gone bool, files []*boardpb.Attachment) string {
 		if gone {
@@ -344,8 +390,8 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,
 	// so the cell's text must be clear by itself.
 	if item.Landing != nil {
-		r.table.Columns = append(r.table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
+		r.Table.Columns = append(r.Table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
 		cells = append(cells, attempttext.Landing(item.Landing, attempttext.FewFiles))
 	}
-	return r.add(nil, item.Key, cells...)
+	return r.Add(nil, item.Key, cells...)
 }

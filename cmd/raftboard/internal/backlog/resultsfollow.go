@@ -1,6 +1,7 @@
 package backlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,8 @@ import (
 // followResults prints the done items, and then each one as it finishes.
 func (a *app) followResults(ctx context.Context, b *client.Board, pattern string, f resultFlags) (err error) {
 	rows := a.newResultRows(f)
-	rows.live = true
+	defer rows.Close()
+	rows.Live = true
 	show := rows.print
 	if a.console.Out.Form == render.FormCSV {
 		sheet := newResultSheet(a.console.Out, f)
@@ -103,8 +105,12 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		}
 	}
 	a.warnWithheld(withheld)
+	var notDone error
 	if err == nil && f.untilEmpty {
-		err = a.warnNotDone(ctx, b, pattern, printed, last)
+		last, _, err = b.QueueWithFeeders(ctx, pattern, last.GetFeeders().GetPostedBefore(), a.remote.Reading())
+		a.console.NoteStillToPost(last)
+		f.partial = f.partial || f.count > 0 && uint(printed) == f.count // the caller has all that it asked for
+		notDone = a.reportNotDone(pattern, printed, last, f)
 	}
 	const hint = "raise keep_done or read the output faster, and post a file of the missing rows with --afresh, since post may skip rows that it has posted before"
 	loss := fmt.Sprintf("%d of %s were removed before they could be read, and are marked as gone", missed, cli.CountOf(printed, "result"))
@@ -117,14 +123,5 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	if errors.Is(err, client.ErrCompacted) {
 		return cli.Hinted(cli.Refused(err), "the output lacks the items that finished since; run the command again, which starts with all that are still on the board")
 	}
-	return cli.Refused(err)
-}
-
-func (a *app) warnNotDone(ctx context.Context, b *client.Board, pattern string, done int, last *wirepb.QueueAnswer) error {
-	queue, _, err := b.QueueWithFeeders(ctx, pattern, last.GetFeeders().GetPostedBefore(), a.remote.Reading())
-	a.console.NoteStillToPost(queue)
-	if notDone, statuses := jsonform.Unfinished(queue.GetCounts()); notDone > 0 {
-		a.console.Warn("%d done, %d not done (%s)", done, notDone, statuses)
-	}
-	return err
+	return cmp.Or(cli.Refused(err), notDone)
 }

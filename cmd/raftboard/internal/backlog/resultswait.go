@@ -46,9 +46,14 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		}
 	}
 	totals, err := a.printResults(ctx, b, pattern, f, queue)
+	if err == nil {
+		queue, err = a.recountIfShort(ctx, b, pattern, queue, totals)
+	}
 	switch notDone, _ := jsonform.Unfinished(queue.GetCounts()); {
 	case err != nil:
 		return err
+	case notDone > 0 && f.partial:
+		return a.reportNotDone(pattern, totals.done, queue, f)
 	case notDone > 0:
 		return a.explainNotDone(ctx, b, pattern, queue)
 	case totals.done == 0:

@@ -78,16 +78,39 @@ raftboard append findings/api up --text --cite facts/port
 raftboard trace facts/port@1`,
 		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			answer, read, err := b.Trace(ctx, args[0], limit, after, a.remote.Reading())
+			if err := cli.CheckLimit(limit); err != nil {
+				return err
+			}
+			answer, rev, err := a.readTrace(ctx, b, args[0], limit, after)
 			if err != nil {
 				return cli.Refused(err)
 			}
-			return a.printTrace(answer, read.Rev)
+			return a.printTrace(answer, rev, limit)
 		})})
-	c.Flags().Uint32Var(&limit, "limit", 200, "show at most this many rows, up to 200")
+	a.console.LimitFlag(c, &limit, "limit", 200, "show at most this many rows")
 	c.Flags().Uint32Var(&after, "after", 0, "skip this many rows")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+// readTrace joins pages until it has limit rows or all of them.
+func (a *app) readTrace(ctx context.Context, b *client.Board, ref string, limit, after uint32) (*wirepb.TraceAnswer, uint64, error) {
+	all, read, err := b.Trace(ctx, ref, limit, after, a.remote.Reading())
+	if err != nil {
+		return nil, 0, err
+	}
+	// A bare key stands for its newest version, which may change between two pages.
+	if e := all.GetEntry(); ref == e.GetKey() && !strings.Contains(ref, ":") {
+		ref = versionRef(ref, e.GetVersion())
+	}
+	for all.Next > 0 && uint32(len(all.Rows)) < limit {
+		page, _, err := b.Trace(ctx, ref, limit-uint32(len(all.Rows)), all.Next, a.remote.Reading())
+		if err != nil {
+			return nil, 0, err
+		}
+		all.Rows, all.Next = append(all.Rows, page.Rows...), page.Next
+	}
+	return all, read.Rev, nil
 }
 
 func (a *app) whoReadCommand() *cobra.Command {
@@ -132,7 +155,7 @@ func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
 	return a.console.Out.Print(view)
 }
 
-func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
+func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64, limit uint32) error {
 	e := t.GetEntry()
 	view := render.View{Table: &render.Table{Columns: render.Cols("WAY", "REF", "TIME", "AUTHOR", "STATE", "+REV", "+SOURCE")}}
 	view.Table.Row("this", versionRef(e.GetKey(), e.GetVersion()), render.Time(e.GetWallMs()), e.GetAuthor(),
@@ -169,10 +192,16 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 	if t.GetNext() > 0 {
 		a.console.Warn("more rows: --after %d", t.GetNext())
 	}
-	if t.GetTruncated() {
-		a.console.Suggest("more is connected with it than is looked through: trace the last rows to go on; {dump -o json} has each entry's citations")
+	if err := a.console.Out.Print(view); err != nil || !t.GetTruncated() {
+		return err
 	}
-	return a.console.Out.Print(view)
+	const cause = "more is connected with it than is looked through"
+	advice := a.console.Hint("trace the last rows to go on; {dump -o json} has each entry's citations")
+	if limit == cli.AllRows {
+		return cli.Incomplete(cause, advice)
+	}
+	a.console.Warn("%s: %s", cause, advice)
+	return nil
 }
 
 // because adds the reason of an invalidation to the word for it.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -23,8 +23,8 @@ raftboard diff 'facts/*' --from-rev 0`,
 		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			q.Pattern = cli.AsPattern(cli.First(args))
-			if q.Limit == 0 {
-				return exitcode.Usagef("--limit 200", "--limit must be above zero")
+			if err := cli.CheckLimit(q.Limit); err != nil {
+				return err
 			}
 			if isKey := q.Pattern != "" && !isPattern(q.Pattern); isKey && !a.g.Typed("from-rev") {
 				a.console.Suggest("note: without --from-rev, this compares with the empty board; for the last change: {history $key --diff}", q.Pattern)
@@ -33,7 +33,7 @@ raftboard diff 'facts/*' --from-rev 0`,
 		}})
 	c.Flags().Uint64Var(&q.FromRev, "from-rev", 0, "compare from this rev (default: the empty board)")
 	c.Flags().Uint64Var(&q.ToRev, "to-rev", 0, "compare up to this rev (default: now)")
-	c.Flags().Uint32Var(&q.Limit, "limit", 200, "show at most this many keys")
+	a.console.LimitFlag(c, &q.Limit, "limit", 200, "show at most this many keys")
 	c.Flags().StringVar(&q.After, "after", "", "continue after this key; give --to-rev with it")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -45,41 +45,40 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 	if err != nil {
 		return err
 	}
-	most := int(q.Limit)
-	view := render.View{Table: &render.Table{Empty: "nothing differs",
-		Columns: render.Cols("CHANGE", "KEY", "FROM", "TO", "REV", "TIME", "AUTHOR", "VALUE")}}
-	var items []*wirepb.DiffItem
+	rows := spool.NewRows(a.console.Out, "keys", a.console.NoteNoDisk, "CHANGE", "KEY", "FROM", "TO", "REV", "TIME", "AUTHOR", "VALUE")
+	defer rows.Close()
+	rows.Table.Empty = "nothing differs"
 	for {
 		answer, _, err := b.Diff(ctx, q, a.remote.Reading())
 		if err != nil {
 			return cli.Refused(err)
 		}
 		for _, it := range answer.GetItems() {
-			items = append(items, it)
-			view.Names = append(view.Names, it.GetKey())
 			a.console.WarnOfMark(it.GetAfterMark())
 			after := it.GetAfter()
 			fromVersion := ""
 			if v := it.GetBefore().GetVersion(); v > 0 {
 				fromVersion = cli.Num(v)
 			}
-			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), fromVersion, cli.Num(after.GetVersion()), cli.Num(after.GetRev()),
-				render.Time(after.GetWallMs()), after.GetAuthor(), shortValue(after.GetValue()))
+			err := rows.Add(render.From(jsonform.DiffItem(it)), it.GetKey(), jsonform.ChangeWord(it), it.GetKey(), fromVersion,
+				cli.Num(after.GetVersion()), cli.Num(after.GetRev()), render.Time(after.GetWallMs()), after.GetAuthor(), shortValue(after.GetValue()))
+			if err != nil {
+				return err
+			}
 		}
 		q.ToRev, q.After = answer.GetToRev(), answer.GetNext()
-		q.Limit = uint32(most - len(items))
+		q.Limit -= uint32(len(answer.GetItems()))
 		if q.After == "" || q.Limit == 0 {
 			break
 		}
 	}
-	view.SetList(jsonform.Diff(q.FromRev, q.ToRev, items, q.After), "keys")
-	if q.After != "" {
-		a.console.Warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
-	}
 	// These notes are deferred, so that they follow the table.
 	defer a.console.SayRev(q.ToRev)
 	defer a.mentionLeftOut(ctx, b, q.Pattern)
-	return a.console.Out.Print(view)
+	if q.After != "" {
+		defer a.console.Warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
+	}
+	return rows.End(render.From(jsonform.Diff(q.FromRev, q.ToRev, nil, q.After)))
 }
 
 // shortValue keeps a value to one short line, in a pipe too.

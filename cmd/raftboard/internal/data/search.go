@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -14,29 +15,67 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+const (
+	bestHits = 10
+	hitsPage = 1000 // the most that a node gives in one answer
+)
+
 func (a *app) searchCommand() *cobra.Command {
 	q := &wirepb.FindQuery{}
 	c := cli.Leaf(cli.Verb{Use: "search TEXT", Short: "Find what the board knows about something, best match first",
 		Long: `TEXT is plain words or a question, without any syntax. A record needs only one of the words, in any
 letter case or English form. search reads every appended entry, current value, input, result, message
-and shared file. Invalidated and superseded records are marked, and come last.`,
+and shared file. Invalidated and superseded records are marked, and come last.
+
+The plain output is for a person or a model to read, so it has the best 10 hits, in a pipe too.`,
 		Example: `raftboard append findings/db 'the pool deadlocks under load' --text
 raftboard search 'why is there a deadlock?' --in findings/ --limit 3`,
 		Args: cobra.MinimumNArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			q.Text = strings.ToValidUTF8(strings.Join(args, " "), " ")
 			q.Pattern = cli.AsPattern(q.Pattern)
-			found, read, err := b.Find(ctx, q, a.remote.Reading())
+			if !a.g.Typed("limit") && !a.console.Out.Machine() {
+				q.Limit = bestHits
+			}
+			if err := cli.CheckLimit(q.Limit); err != nil {
+				return err
+			}
+			found, rev, err := a.readHits(ctx, b, q)
 			if err != nil {
 				return cli.Refused(err)
 			}
-			return a.printHits(q, found, read.Rev)
+			return a.printHits(q, found, rev)
 		})})
 	c.Flags().StringVar(&q.Pattern, "in", "", "search only the keys of this `pattern`, and so no messages or files")
-	c.Flags().Uint32Var(&q.Limit, "limit", 10, "show at most this many hits, up to 1000")
+	a.console.LimitFlag(c, &q.Limit, "limit", bestHits, "show at most this many hits")
 	c.Flags().Uint32Var(&q.Offset, "offset", 0, "skip this many of the best hits")
 	c.ValidArgsFunction = cobra.NoFileCompletions
 	return c
+}
+
+// readHits joins pages until it has q.Limit hits or all of them.
+func (a *app) readHits(ctx context.Context, b *client.Board, q *wirepb.FindQuery) (all *wirepb.FindAnswer, rev uint64, _ error) {
+	var hits []*wirepb.Hit
+	seen := map[string]bool{} // a write between two pages can move a hit to the next one
+	for next := proto.CloneOf(q); ; {
+		next.Limit = min(q.Limit-uint32(len(hits)), hitsPage)
+		page, read, err := b.Find(ctx, next, a.remote.Reading())
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, hit := range page.Hits {
+			if !seen[hit.Ref] {
+				seen[hit.Ref] = true
+				hits = append(hits, hit)
+			}
+		}
+		next.Offset += uint32(len(page.Hits))
+		isLastPage := len(page.Hits) == 0 || uint64(next.Offset) >= page.Total
+		if isLastPage || uint32(len(hits)) >= q.Limit {
+			page.Hits = hits
+			return page, read.Rev, nil
+		}
+	}
 }
 
 func (a *app) printHits(q *wirepb.FindQuery, found *wirepb.FindAnswer, rev uint64) error {

@@ -111,7 +111,10 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 			q.Phase = cli.First(args)
 			view := render.View{Table: &render.Table{Empty: "no conflict waits for a supervisor",
 				Columns: render.Cols("CONFLICT", "PHASE", "SINCE", "RAISED BY", "KEYS", "DECIDED", "+LOCAL", "+CURRENT")}}
-			got, at, err := b.PhaseConflicts(ctx, q, a.remote.ReadingAt(atRev))
+			if err := cli.CheckLimit(q.Limit); err != nil {
+				return err
+			}
+			got, at, err := readConflicts(ctx, b, q, a.remote.ReadingAt(atRev))
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -134,8 +137,22 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 	a.g.AtRevFlag(c, &atRev)
 	c.Flags().BoolVar(&q.Decided, "decided", false, "also list the decided conflicts")
 	c.Flags().StringVar(&q.After, "after", "", "continue the listing after this conflict")
-	c.Flags().Uint32Var(&q.Limit, "limit", 50, "list at most this many conflicts, up to 200")
+	a.console.LimitFlag(c, &q.Limit, "limit", 50, "list at most this many conflicts")
 	return c
+}
+
+// readConflicts joins pages until it has q.Limit conflicts or all of them.
+func readConflicts(ctx context.Context, b *client.Board, q *wirepb.ConflictsQuery, opts client.ReadOptions) (*wirepb.ConflictsAnswer, client.Read, error) {
+	all, at, err := b.PhaseConflicts(ctx, q, opts)
+	for limit := q.Limit; all.GetNext() != "" && uint32(len(all.Conflicts)) < limit; {
+		q.After, q.Limit = all.Next, limit-uint32(len(all.Conflicts))
+		page, _, err := b.PhaseConflicts(ctx, q, opts)
+		if err != nil {
+			return nil, at, err
+		}
+		all.Conflicts, all.Next = append(all.Conflicts, page.Conflicts...), page.Next
+	}
+	return all, at, err
 }
 
 func (a *app) phaseSettleCommand() *cobra.Command {

@@ -16,6 +16,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// mostGroups is the largest number of groups that the board lists.
+const mostGroups = 100
+
 func (a *app) failuresCommand() *cobra.Command {
 	query := &wirepb.FailuresQuery{}
 	c := cli.Leaf(cli.Verb{Use: "failures [PATTERN]", Short: "Group the failed items by reason",
@@ -43,12 +46,17 @@ that will be tried again. Each group comes with the command that retries its par
 				view.Names = append(view.Names, g.Id)
 				return o
 			}))
-			if found.GetOthers() > 0 {
-				defer a.console.Warn("note: smaller groups have %s; raise --limit, or give a narrower pattern", cli.CountOf(found.Others, "more item"))
+			if err := a.console.Out.Print(view); err != nil || found.GetOthers() == 0 {
+				return err
 			}
-			return a.console.Out.Print(view)
+			rest := "smaller groups have " + cli.CountOf(found.Others, "more item")
+			if query.Limit > mostGroups {
+				return cli.Incomplete(rest, fmt.Sprintf("give a narrower pattern, or --limit %d if the largest groups are enough", mostGroups))
+			}
+			a.console.Warn("note: %s; raise --limit, or give a narrower pattern", rest)
+			return nil
 		})})
-	c.Flags().Uint32Var(&query.Limit, "limit", 20, "show this `number` of groups, the largest first; at most 100")
+	a.console.LimitFlag(c, &query.Limit, "limit", 20, "show this `number` of groups, the largest first")
 	c.ValidArgsFunction = a.completer.Queues
 	return c
 }

@@ -53,7 +53,7 @@ raftboard inbox --questions`,
 			case f.all || afterGiven:
 				f.After = &f.after
 			}
-			if err := checkLimit(f.Limit); err != nil {
+			if err := cli.CheckLimit(f.Limit); err != nil {
 				return err
 			}
 			return a.inbox(ctx, f)
@@ -64,7 +64,7 @@ raftboard inbox --questions`,
 	c.Flags().Uint64Var(&f.after, "after", 0, "show the messages after this number, whether read or not")
 	c.Flags().BoolVar(&f.Questions, "questions", false, "show the messages to human that no person has answered")
 	c.Flags().StringVar(&f.Name, "of", "", "show the inbox of this name instead of your own")
-	c.Flags().Uint32Var(&f.Limit, "limit", inboxPage, "show at most this many messages")
+	a.console.LimitFlag(c, &f.Limit, "limit", inboxPage, "show at most this many messages")
 	cli.CompleteFlag(c, "of", a.completeNames)
 	return c
 }
@@ -134,6 +134,9 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	}
 	if err != nil {
 		return err
+	}
+	if got.GetMore() > 0 && f.Limit == cli.AllRows { // see readInbox
+		return cli.Incomplete("there are more messages than one read of the held items' inboxes gives", howToGoOn)
 	}
 	if got.GetMore() > 0 {
 		a.console.Warn("there are more messages: %s", howToGoOn)

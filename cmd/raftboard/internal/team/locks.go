@@ -53,7 +53,7 @@ raftboard locks --check src/api.go README.md`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			paths, err := a.boardPaths(args, f.literal)
-			if err = cmp.Or(err, checkLimit(f.limit)); err != nil {
+			if err = cmp.Or(err, cli.CheckLimit(f.limit)); err != nil {
 				return err
 			}
 			if f.staged {
@@ -74,7 +74,7 @@ raftboard locks --check src/api.go README.md`,
 	c.Flags().BoolVar(&f.check, "check", false, "exit with 4 if somebody else holds a lock on, above or below a PATH")
 	c.Flags().BoolVar(&f.staged, "staged", false, "add the files that the next Git commit changes; with --check, also refuse a caller whose lease has ended")
 	c.Flags().StringVar(&f.holder, "holder", "", "list only the locks held under this name")
-	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many locks")
+	a.console.LimitFlag(c, &f.limit, "limit", 1000, "list at most this many locks")
 	literalFlag(c, &f.literal)
 	cli.CompleteFlag(c, "holder", a.completeNames)
 	return cli.TakingAnyBytes(c)

@@ -3,7 +3,6 @@ package team
 import (
 	"github.com/spf13/cobra"
 
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 )
 
@@ -18,11 +17,4 @@ type app struct {
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{a.sendCommand(), a.inboxCommand(), a.lockCommand(), a.unlockCommand(), a.locksCommand(), a.whoCommand()}
-}
-
-func checkLimit(limit uint32) error {
-	if limit == 0 {
-		return exitcode.Usagef("--limit 100", "--limit must be above zero")
-	}
-	return nil
 }

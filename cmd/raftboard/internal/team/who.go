@@ -36,7 +36,7 @@ and how to end the wait. With -o json, retry_waits has the same.`,
 raftboard who`,
 		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			if err := checkLimit(limit); err != nil {
+			if err := cli.CheckLimit(limit); err != nil {
 				return err
 			}
 			b, err := a.remote.Board(ctx)
@@ -47,9 +47,18 @@ raftboard who`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			return a.printWho(answer, read.Rev)
+			shown := uint64(len(answer.GetRows()))
+			if err := a.printWho(answer, read.Rev); err != nil || shown >= answer.GetTotal() {
+				return err
+			}
+			part := fmt.Sprintf("these are the %d of %d names that were seen last", shown, answer.GetTotal())
+			if limit > mostNames {
+				return cli.Incomplete(part, fmt.Sprintf("the board lists no more; give --limit %d if they are enough", mostNames))
+			}
+			a.console.Warn("%s", part)
+			return nil
 		}})
-	c.Flags().Uint32Var(&limit, "limit", mostNames, "list at most this many names, those that were seen last")
+	a.console.LimitFlag(c, &limit, "limit", mostNames, "list at most this many names, those that were seen last")
 	return c
 }
 
@@ -69,9 +78,6 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 	view.SetList(append(jsonform.Who(rev, answer), jsonform.RetryWaits(answer.GetRetryWaits(), a.console.Worded)...), "agents")
 	// The notes are deferred so that they follow the tables.
 	defer a.noteWaits(answer.GetRetryWaits())
-	if shown := uint64(len(answer.GetRows())); shown < answer.GetTotal() {
-		defer a.console.Warn("these are the %d of %d names that were seen last", shown, answer.GetTotal())
-	}
 	out, processes := a.console.Out, processTable(answer.GetRows())
 	if err := out.Print(view); err != nil {
 		return err

@@ -1,8 +1,10 @@
 package transcript
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -94,14 +96,15 @@ func (a *app) showCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "show", Short: "Show the latest messages of a desk or a thread",
 		Long: `For a desk, it shows the first message and first reply of each thread. Put the output of --fenced in
-a user or tool message, never in a system prompt.`,
+a user or tool message, never in a system prompt. That output has 30 messages in a pipe too.`,
 		Example: `raftboard transcript show --window 100`,
 		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			if c.Flags().Changed("window") {
 				q.Window = &window
 			}
-			got, read, err := b.Project(ctx, q, a.remote.ReadingAt(atRev))
+			whole := window == cli.AllRows && !q.Text
+			got, read, err := readConversation(ctx, b, q, whole, a.remote.ReadingAt(atRev))
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -113,7 +116,7 @@ a user or tool message, never in a system prompt.`,
 		})})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "show this message and its replies")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "show only messages before this number")
-	c.Flags().Uint32Var(&window, "window", 30, "show this many of the newest messages, up to 512")
+	a.console.LimitFlag(c, &window, "window", 30, "show this many of the newest messages, up to 512")
 	c.Flags().BoolVar(&accept, "accept", false, "mark the messages as read, so that transcript delta continues from here")
 	c.Flags().BoolVar(&q.Raw, "raw", false, "show every message of the desk, including events")
 	c.Flags().BoolVar(&q.Sidecar, "sidecar", false, "with -o json, include each message's deliberation lines, mentions and parts")
@@ -122,6 +125,31 @@ a user or tool message, never in a system prompt.`,
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
 	return c
+}
+
+// readConversation reads the newest page of a conversation. With whole, it puts all earlier pages in front of that.
+func readConversation(ctx context.Context, b *client.Board, q *wirepb.ProjectQuery, whole bool, opts client.ReadOptions) (*wirepb.ProjectAnswer, client.Read, error) {
+	if !whole {
+		return b.Project(ctx, q, opts)
+	}
+	q.Window = new(uint32(cli.AllRows)) // a node gives as many as it can
+	all, at, err := b.Project(ctx, q, opts)
+	if err != nil {
+		return nil, at, err
+	}
+	pages := [][]*wirepb.ProjectRow{all.Rows}
+	for all.Truncation != wirepb.Truncation_TRUNCATION_NONE && all.OldestIncluded > 0 {
+		q.Before = all.OldestIncluded
+		page, _, err := b.Project(ctx, q, opts)
+		if err != nil {
+			return nil, at, err
+		}
+		pages = append(pages, page.Rows)
+		all.Truncation, all.OldestIncluded = page.Truncation, cmp.Or(page.OldestIncluded, all.OldestIncluded)
+	}
+	slices.Reverse(pages)
+	all.Rows = slices.Concat(pages...)
+	return all, at, nil
 }
 
 func (a *app) printSaid(got *wirepb.ProjectAnswer, rev uint64) error {
@@ -165,12 +193,12 @@ func someNum(n uint64) string {
 
 func (a *app) threadsCommand() *cobra.Command {
 	var limit uint32
-	q := &wirepb.ThreadsQuery{Limit: &limit}
+	q := &wirepb.ThreadsQuery{}
 	c := cli.Leaf(cli.Verb{Use: "threads", Short: "List the threads with the latest replies",
 		Example: `raftboard transcript threads`,
 		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
-			page, read, err := b.ThreadPage(ctx, q, a.remote.Reading())
+			page, read, err := readThreads(ctx, b, q, limit, a.remote.Reading())
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -188,8 +216,23 @@ func (a *app) threadsCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(view)
 		})})
-	c.Flags().Uint32Var(&limit, "limit", 5, "list at most this many threads, up to 50")
+	a.console.LimitFlag(c, &limit, "limit", 5, "list at most this many threads")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "list only threads whose latest reply precedes this message")
 	deskFlag(c, &q.Desk)
 	return c
+}
+
+// readThreads joins pages until it has limit threads or all of them.
+func readThreads(ctx context.Context, b *client.Board, q *wirepb.ThreadsQuery, limit uint32, opts client.ReadOptions) (*wirepb.ThreadsAnswer, client.Read, error) {
+	q.Limit = &limit
+	all, at, err := b.ThreadPage(ctx, q, opts)
+	for all.GetNext() > 0 && uint32(len(all.Threads)) < limit {
+		q.Before, q.Limit = all.Next, new(limit-uint32(len(all.Threads)))
+		page, _, err := b.ThreadPage(ctx, q, opts)
+		if err != nil {
+			return nil, at, err
+		}
+		all.Threads, all.Next = append(all.Threads, page.Threads...), page.Next
+	}
+	return all, at, err
 }

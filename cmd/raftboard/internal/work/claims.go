@@ -14,6 +14,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -76,7 +77,7 @@ raftboard claims 'claims/**' --all`,
 	c.Flags().BoolVar(&f.cancelled, "cancelled", false, "list only the cancelled items")
 	c.Flags().BoolVar(&f.done, "done", false, "list only the finished items")
 	c.Flags().BoolVar(&f.all, "all", false, "list the items in every state, and count them")
-	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many items")
+	a.console.LimitFlag(c, &f.limit, "limit", 1000, "list at most this many items")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "refresh the list every second until interrupted")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
@@ -132,8 +133,8 @@ func (f *claimsFlags) lists(l *boardpb.Lease) bool {
 // claims prints the list once.
 func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f claimsFlags) error {
 	list := &claimList{flags: f, counting: f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, counts: map[string]int{}}
-	list.view.Table = &render.Table{Empty: f.emptyText(pattern),
-		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}
+	list.pages = spool.NewSorted[*wirepb.ReadResponse](a.console.NoteNoDisk)
+	defer list.pages.Close()
 	me := ""
 	if f.mine {
 		var err error
@@ -148,15 +149,13 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	if list.more {
 		a.console.Warn("more leases: a larger --limit shows them")
 	}
-	addProcesses(list.view.Table, list.rows)
-	list.view.SetList(jsonform.Claims(list.rev, list.rows, list.more), "claims")
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
 		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // clear the screen for each refresh
 	}
 	if !a.console.Out.Machine() && !f.byStatus() {
 		defer a.mentionUnclaimed(ctx, b, pattern)
 	}
-	if err := a.console.Out.Print(list.view); err != nil {
+	if err := a.printClaims(list, f.emptyText(pattern)); err != nil {
 		return err
 	}
 	if !list.counting || len(list.counts) == 0 {
@@ -179,10 +178,12 @@ func (f *claimsFlags) emptyText(pattern string) string {
 // claimList collects the items that claims prints.
 type claimList struct {
 	flags claimsFlags
-	rows  []*wirepb.LeaseRow
-	view  render.View // the same rows, for printing
-	rev   uint64      // of the newest page
-	more  bool        // an item was found beyond --limit
+	// pages has the rows to print, each page with the board's time. They wait here because a table's columns depend on all of them.
+	pages   *spool.Sorted[*wirepb.ReadResponse]
+	rows    uint32
+	running bool   // the board knows where one of the items runs
+	rev     uint64 // of the newest page
+	more    bool   // an item was found beyond --limit
 
 	// With --all, a table for people ends with the number of items in each status. These counts go on past --limit.
 	counting bool
@@ -198,29 +199,30 @@ func (l *claimList) pageLimit(whole bool) uint32 {
 		return cli.ListPage
 	}
 	const mostRows = 1000
-	room := l.flags.limit - uint32(len(l.rows))
+	room := l.flags.limit - l.rows
 	return min(room, mostRows-1) + 1 // one beyond the limit shows whether there are more
 }
 
 // addPage counts the rows that the flags ask for, and lists them up to --limit. It tells whether the page also had
 // a row that the flags do not ask for.
-func (l *claimList) addPage(page *wirepb.LeasesAnswer, read client.Read) (passedOver bool) {
+func (l *claimList) addPage(page *wirepb.LeasesAnswer, read client.Read) (passedOver bool, _ error) {
 	l.rev = max(l.rev, read.Rev)
+	listed := &wirepb.LeasesAnswer{}
 	for _, row := range page.GetLeases() {
 		if !l.flags.lists(row.GetLease()) {
 			passedOver = true
 			continue
 		}
 		l.counts[row.GetLease().Status().Word()]++
-		l.more = len(l.rows) == int(l.flags.limit)
+		l.more = l.rows == l.flags.limit
 		if l.more {
 			continue
 		}
-		l.rows = append(l.rows, row)
-		l.view.Names = append(l.view.Names, row.GetLease().GetKey())
-		l.view.Table.Rows = append(l.view.Table.Rows, ClaimRow(row, read.TMs))
+		l.rows++
+		l.running = l.running || row.Running != nil
+		listed.Leases = append(listed.Leases, row)
 	}
-	return passedOver
+	return passedOver, l.pages.Add("", &wirepb.ReadResponse{TMs: read.TMs, Answer: &wirepb.ReadResponse_Leases{Leases: listed}})
 }
 
 // readClaims adds the answers to the list, query by query. The first pages of all queries are read at once.
@@ -243,7 +245,10 @@ func (a *app) readClaims(ctx context.Context, b *client.Board, queries []*wirepb
 					return err
 				}
 			}
-			passedOver := list.addPage(pages[i], reads[i])
+			passedOver, err := list.addPage(pages[i], reads[i])
+			if err != nil {
+				return err
+			}
 			// Once a row was passed over, the number of rows that must still be read is unknown.
 			whole = whole || passedOver
 			q.After = pages[i].GetNext()
@@ -255,17 +260,30 @@ func (a *app) readClaims(ctx context.Context, b *client.Board, queries []*wirepb
 	return nil
 }
 
-// addProcesses inserts the columns about an item's process before the column NOTE, if the board knows where any of the items
-// runs.
-func addProcesses(t *render.Table, rows []*wirepb.LeaseRow) {
-	if !slices.ContainsFunc(rows, func(row *wirepb.LeaseRow) bool { return row.Running != nil }) {
-		return
+// printClaims puts the columns about an item's process before the column NOTE, if the board knows where any of the items runs.
+func (a *app) printClaims(list *claimList, empty string) error {
+	rows := spool.NewRows(a.console.Out, "claims", a.console.NoteNoDisk, "KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")
+	defer rows.Close()
+	rows.Table.Empty = empty
+	notes := len(rows.Table.Columns) - 1
+	if list.running {
+		rows.Table.Columns = slices.Insert(rows.Table.Columns, notes, cli.ProcessColumns()...)
 	}
-	notes := len(t.Columns) - 1
-	t.Columns = slices.Insert(t.Columns, notes, cli.ProcessColumns()...)
-	for i, row := range rows {
-		t.Rows[i] = slices.Insert(t.Rows[i], notes, cli.ProcessCells(row.Running.GetProcess(), row.Running)...)
+	for page, err := range list.pages.All() {
+		if err != nil {
+			return err
+		}
+		for _, row := range page.GetLeases().GetLeases() {
+			cells := ClaimRow(row, page.TMs)
+			if list.running {
+				cells = slices.Insert(cells, notes, cli.ProcessCells(row.Running.GetProcess(), row.Running)...)
+			}
+			if err := rows.AddCells(render.From(jsonform.Lease(row)), row.GetLease().GetKey(), cells); err != nil {
+				return err
+			}
+		}
 	}
+	return rows.End(render.From(jsonform.Claims(list.rev, nil, list.more)))
 }
 
 // countsLine sums up items by their status.
