@@ -128,7 +128,7 @@ func TestPostAllWaitsForRoomAndResultsAndPurgeGoThroughEveryPage(t *testing.T) {
 		const done = 1050
 		echoItems(t, loop, done)
 		n := 0
-		for got, err := range b.Results(ctx, "claims/*", client.ReadOptions{}) {
+		for got, err := range b.PartialResults(ctx, "claims/*", client.ReadOptions{}) {
 			if err != nil || got.Key != items[n].Key || string(got.Input) != fmt.Sprint(n) || string(got.Result) != fmt.Sprint(n) {
 				t.Fatalf("result %d: %v, %v", n, got, err)
 			}
@@ -144,7 +144,7 @@ func TestPostAllWaitsForRoomAndResultsAndPurgeGoThroughEveryPage(t *testing.T) {
 				t.Errorf("dry run %v: %+v in %d steps, %v", dryRun, got, steps, err)
 			}
 		}
-		for got, err := range b.Results(ctx, "claims/*", client.ReadOptions{}) {
+		for got, err := range b.PartialResults(ctx, "claims/*", client.ReadOptions{}) {
 			t.Fatalf("after the purge: %v, %v", got, err)
 		}
 	})

@@ -164,16 +164,21 @@ func TestWithLockRefusesToWaitForItsOwnCaller(t *testing.T) {
 	}), nil)
 }
 
-func TestResultsWarnsOfTheItemsThatAreNotDone(t *testing.T) {
-	board := boardtest.New(t)
-	if err := typed.Post(t.Context(), board, "claims/a", 1); err != nil {
-		t.Fatal(err)
+func TestResultsRefusesToLeaveOutItemsThatAreNotDone(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	wantError(t, typed.Post(ctx, board, "claims/a", 1), nil)
+	wantError(t, typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
+	wantError(t, typed.Post(ctx, board, "claims/b", 2), nil)
+	var got []any
+	for result, err := range typed.Results[int](ctx, board, "claims/*") {
+		wantWords(t, err, "1 unfinished", "PartialResults")
+		got = append(got, result.Key, errors.Is(err, client.ErrPartial))
 	}
-	logged := untilLogged(t)
-	for result, err := range typed.Results[int](t.Context(), board, "claims/*") {
-		t.Errorf("an item that is not done gives %v, %v", result, err)
+	for result, err := range typed.PartialResults[int](ctx, board, "claims/*") {
+		got = append(got, result.Key, err)
 	}
-	if line := fmt.Sprint(context.Cause(logged)); !strings.Contains(line, "not done") {
-		t.Errorf("the log has %q", line)
+	if fmt.Sprintf("%v", got) != "[ true claims/a <nil>]" {
+		t.Errorf("got %v", got)
 	}
 }

@@ -48,7 +48,7 @@ func TestTraceSaysHowToGetItsNextPage(t *testing.T) {
 	if _, err := b.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: citing}}); err != nil {
 		t.Fatal(err)
 	}
-	first, said := run(0, "", "trace facts/root@1")
+	first, said := run(0, "", "trace facts/root@1 --limit 200")
 	after := regexp.MustCompile(`--after \S+`).FindString(first + said)
 	if after == "" {
 		t.Fatalf("the first page does not name --after: %s", said)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -15,27 +17,43 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// commandsOnNewNode starts a node. Its run function executes a command line in this process and
-// checks the exit code.
-func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdin, line string) (stdout, stderr string)) {
+// commandNode runs command lines in this process against a node of its own.
+type commandNode struct {
+	t          *testing.T
+	addr       string
+	board      *client.Board
+	isTerminal bool      // the commands take their standard output for one
+	stdout     io.Writer // if set, it gets their output
+}
+
+func newCommandNode(t *testing.T) commandNode {
 	_, addr := launchNode(t)
 	c, err := client.Dial(client.Config{Endpoints: []string{addr}, As: "me"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	return c.Board("default"), func(status int, stdin, line string) (string, string) {
-		t.Helper()
-		a := testApp()
-		a.console.Stdin = strings.NewReader(stdin)
-		defer a.remote.Close()
-		root := a.root()
-		root.SetArgs(append(strings.Fields(line), "--endpoints", addr, "--as", "me", "--timeout", "1m"))
-		if got := exitcode.From(cli.Reporter{Console: a.console, Remote: a.remote}.Report(t.Context(), root.ExecuteContext(t.Context()))); got != status {
-			t.Fatalf("%s: exit code %d, want %d: %s", line, got, status, a.console.Stderr)
-		}
-		return fmt.Sprint(a.console.Stdout), fmt.Sprint(a.console.Stderr)
+	return commandNode{t: t, addr: addr, board: c.Board("default")}
+}
+
+// run executes a command line and checks its exit code.
+func (n commandNode) run(status int, stdin, line string) (stdout, stderr string) {
+	n.t.Helper()
+	a := testApp()
+	a.console.Stdin, a.console.StdoutTerminal = strings.NewReader(stdin), n.isTerminal
+	a.console.Stdout = cmp.Or(n.stdout, a.console.Stdout)
+	defer a.remote.Close()
+	root := a.root()
+	root.SetArgs(append([]string{"--endpoints", n.addr, "--as", "me", "--timeout", "1m"}, strings.Fields(line)...))
+	if got := exitcode.From(cli.Reporter{Console: a.console, Remote: a.remote}.Report(n.t.Context(), root.ExecuteContext(n.t.Context()))); got != status {
+		n.t.Fatalf("%s: exit code %d, want %d: %s", line, got, status, a.console.Stderr)
 	}
+	return fmt.Sprint(a.console.Stdout), fmt.Sprint(a.console.Stderr)
+}
+
+func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdin, line string) (stdout, stderr string)) {
+	n := newCommandNode(t)
+	return n.board, n.run
 }
 
 func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
@@ -51,7 +69,7 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for line, want := range map[string]int{"history facts/a": 50, "history facts/a --limit 550": 550, "history facts/a --limit 1000": 600, "dump --history": 600} {
+	for line, want := range map[string]int{"history facts/a": 600, "history facts/a --limit 550": 550, "history facts/a --limit 1000": 600, "dump --history": 600} {
 		if out, said := run(0, "", line+" -o name"); strings.Count(out, "\n") != want || strings.Contains(said, "larger --limit") != (want < 600) {
 			t.Errorf("%s printed %d versions and %q, want %d", line, strings.Count(out, "\n"), said, want)
 		}

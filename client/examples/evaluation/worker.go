@@ -93,10 +93,10 @@ func ask(ctx context.Context, web *http.Client, url string, lease *client.Lease)
 	return done, err
 }
 
-// report adds up the results.
+// report adds up the results. The cancelled prompts have none.
 func report(ctx context.Context, board *client.Board) (done client.Done, err error) {
 	var total score
-	for item, err := range board.Results(ctx, allPrompts, client.ReadOptions{}) {
+	for item, err := range board.PartialResults(ctx, allPrompts, client.ReadOptions{}) {
 		var a answer
 		if err == nil {
 			err = json.Unmarshal(item.GetResult(), &a)

@@ -54,11 +54,23 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     await assert.rejects(board.search(long), { code: "too_large" });
   });
 
-  test("results warns of the items that are not done", async () => {
-    const { board, warnings } = await freshBoard(node);
-    await board.post("claims/a", 1);
-    assert.ok((await board.results("claims/*").next()).done);
-    assert.match(warnings.join(), /not done \(1, of which 0 parked/);
+  test("results throws instead of leaving out an item", async () => {
+    const { board } = await freshBoard(node);
+    const count = async (rows: AsyncIterable<unknown>) => {
+      let n = 0;
+      for await (const _ of rows) n++;
+      return n;
+    };
+    await board.postAll(Array.from({ length: 1001 }, (_, i) => ({ key: `claims/${1000 + i}`, value: i })));
+    await assert.rejects(board.results("claims/*").next(), { code: "wrong_state", message: /1001 ready/ });
+    await board.work("claims/*", () => 1, { untilEmpty: true, concurrency: 32 });
+    const rows = board.results("claims/*");
+    await rows.next();
+    await board.request("POST", "items/retry", { body: { key: "claims/2000", status: "done" } }); // It is on the second page.
+    await assert.rejects(count(rows), /1 ready/);
+    await board.request("POST", "items/cancel", { body: { key: "claims/2000" } });
+    await assert.rejects(board.results("claims/*", { waitMs: 60_000 }).next(), /1 cancelled/);
+    assert.equal(await count(board.results("claims/*", { partial: true })), 1000);
   });
 
   test("mutate writes nothing if its function returns what push has returned", async () => {

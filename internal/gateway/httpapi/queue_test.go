@@ -128,9 +128,9 @@ func TestAListOfResultsSaysThatItemsAreNotDone(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		const list = "GET /results?pattern=claims/*"
-		c.call(200, list, "").want(`{"note":null}`)
+		c.call(200, list, "").want(`{"all_done":true,"note":null}`)
 		c.call(200, "POST /items", `{"to":"claims","value":1}`)
-		c.call(200, list, "").want(`{"results":[],"note":"~not done (1 ready)"}`)
-		c.call(200, list+"&unfinished", "").want(`{"note":null}`)
+		c.call(200, list, "").want(`{"results":[],"all_done":false,"counts":{"ready":1},"note":"~not done (1 ready)"}`)
+		c.call(200, list+"&unfinished", "").want(`{"all_done":false,"note":null}`)
 	})
 }
