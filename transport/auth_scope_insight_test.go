@@ -71,7 +71,7 @@ func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
 			t.Error(found, err)
 		}
 		wantReaders("claims/a2@2", 1)
-		for _, err := range bob.Results(ctx, "claims/a*", now) {
+		for _, err := range bob.PartialResults(ctx, "claims/a*", now) {
 			wantError(t, "results", err, nil)
 		}
 		wantReaders("results/ann/a@1", 0)

@@ -187,7 +187,7 @@ func TestATriggerIsNoWayAroundAKeyScope(t *testing.T) {
 			}
 			m.do(`complete {key: "` + lease.Key() + `" generation: 1 result: "1"}`)
 			ways["spared"] = fmt.Sprint(m.History(ctx, lease.Key(), 0, 2, now))
-			for item := range m.Results(ctx, "claims/*", now) {
+			for item := range m.PartialResults(ctx, "claims/*", now) {
 				ways["results"] += item.String()
 			}
 			for way, shown := range ways {

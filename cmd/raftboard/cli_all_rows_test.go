@@ -1,3 +1,5 @@
+//go:build medium
+
 package main
 
 import (
@@ -13,6 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -36,7 +39,7 @@ func TestAPipeGetsEveryRowAndATerminalTheFirst(t *testing.T) {
 	n.run(0, "", "append facts/root 1")
 	times(t, rows, func(i int) error {
 		name := fmt.Sprint("row", i)
-		root, err := n.board.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Post{Post: &boardpb.Post{Content: name + " @bob"}}})
+		root, err := n.board.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Post{Post: jsonform.Answering(&boardpb.Post{Content: name + " @bob"}, 0)}})
 		if err != nil {
 			return err
 		}
@@ -45,7 +48,7 @@ func TestAPipeGetsEveryRowAndATerminalTheFirst(t *testing.T) {
 			return err
 		}
 		for _, command := range []*boardpb.Command{
-			{Op: &boardpb.Command_Post{Post: &boardpb.Post{Content: "yes", Parent: number}}},
+			{Op: &boardpb.Command_Post{Post: jsonform.Answering(&boardpb.Post{Content: "yes"}, number)}},
 			{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/log", Value: fmt.Appendf(nil, "%q", name)}}},
 			{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/" + name, Value: []byte(`"apple"`), Cites: []string{"facts/root@1"}}}}}},
 		} {

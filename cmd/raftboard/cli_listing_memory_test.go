@@ -1,3 +1,5 @@
+//go:build medium
+
 package main
 
 import (
@@ -42,7 +44,7 @@ func TestLongListingsDoNotHoldTheirRows(t *testing.T) {
 		most         = 18 << 20 // each listing would need over 30 MB to hold its rows
 	)
 	n := newCommandNode(t)
-	n.run(0, strings.Repeat("x\n", keys), "post --from - --key claims/small/"+strings.Repeat("k", 200)+"{@row}")
+	n.run(0, strings.Repeat("x\n", keys), "post --from - --key claims/small/"+strings.Repeat(strings.Repeat("k", 50)+"/", 4)+"{@row}")
 	n.run(0, strings.Repeat("x\n", values), "post --from - --key claims/large/{@row}")
 	value := fmt.Appendf(nil, "%q", strings.Repeat("x", valueBytes))
 	times(t, values, func(int) error {

@@ -86,7 +86,7 @@ func TestRoundTripsOfOneCommand(t *testing.T) {
 		takes(3, "claim claims/b --loop "+loop, "claimed")
 		takes(3, "who", "ann")
 		takes(3, "why claims/a", "done")
-		takes(4, "results claims/**", "claims/a")
+		takes(4, "results claims/** --partial", "claims/a")
 		takes(4, "send bob hello", ".")
 		takes(3, "inbox", ".")
 		takes(5, "queue pause claims/**", "paused")

@@ -26,7 +26,7 @@ def squares(leases):
 
 
 def results(board):
-    return [item.result for item in board.results("claims/*", order="posted")]
+    return [item.result for item in board.results("claims/*", order="posted", partial=True)]
 
 
 def counts(board):

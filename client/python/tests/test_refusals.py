@@ -101,7 +101,7 @@ def test_the_refusals_of_routes_reads_and_batches_raise(board, taken):
         board.read_phase("later", wait=0.01)
     with pytest.raises(raftboard.LeaseLost, match="refused claims/b/1"):
         finish_a_cancelled_item(board)
-    assert [row.key for row in board.results("claims/b/*")] == ["claims/b/2"]
+    assert [row.key for row in board.results("claims/b/*", partial=True)] == ["claims/b/2"]
 
 
 def test_what_the_caller_asked_for_is_no_refusal(board, taken):

@@ -26,7 +26,7 @@ def test_cancelled_items_are_counted_apart_and_come_back_with_a_note(board, capl
     summary = board.work("claims/*", lambda lease: "first", until_empty=True)
     assert (summary.done, summary.cancelled, summary.cancelled_in_queue) == (1, 0, 2)
     assert board.counts("claims/*") == dict(ready=0, delayed=0, blocked=0, held=0, parked=0, done=1, cancelled=2)
-    assert [item.key for item in board.results("claims/*", wait=60)] == ["claims/c"]
+    assert [item.key for item in board.results("claims/*", wait=60, partial=True)] == ["claims/c"]
     assert "0 parked, 2 cancelled" in caplog.text
     first = next(board.results("claims/*", unfinished=True))
     assert (first.status, first.reason) == ("cancelled", "cancelled by alice: wrong prompt")

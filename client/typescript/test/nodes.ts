@@ -84,7 +84,7 @@ export async function freshBoard(node: Node, ...settings: string[]) {
 
 export async function resultsOf(board: Board, waitMs?: number) {
   const rows = [];
-  for await (const row of board.results("claims/*", { waitMs })) rows.push(row);
+  for await (const row of board.results("claims/*", { waitMs, partial: true })) rows.push(row);
   return rows;
 }
 

@@ -40,7 +40,7 @@ func (s *site) workThrough(o outage) {
 	workstation.Run("raftboard results claims/plain --wait 4m")
 	s.t.Log(workstation.Eventually("! raftboard status --check &>said && grep 'cannot use the store' said"))
 	workstation.Eventually(metric + " | grep 0")
-	s.want(workstation, `raftboard results 'claims/*' -o jsonl | jq -r .key`, "claims/plain")
+	s.want(workstation, `raftboard results 'claims/*' --partial -o jsonl | jq -r .key`, "claims/plain")
 
 	s.store.Run(o.end)
 	if o != s.stopped { // slow refusals put the items off for minutes

@@ -87,7 +87,7 @@ func gather(t *testing.T, workstation *machines.Machine, board string) *evidence
 		}
 	}
 
-	for _, it := range decode[struct{ Key, Result string }](t, output("raftboard results 'claims/*' -o jsonl")) {
+	for _, it := range decode[struct{ Key, Result string }](t, output("raftboard results 'claims/*' --partial -o jsonl")) {
 		e.results[it.Key] = it.Result
 	}
 

@@ -65,7 +65,7 @@ func TestABrokenMachineParksNothingAndAHungJobIsFoundFromAfar(t *testing.T) {
 	n.On("n1").Run("ln -s " + machines.Quote(os.Getenv("TEST_NODE_MODULES")) + "; " + machines.Quote(os.Getenv("TEST_NODE")) +
 		" needs-you.mts http://127.0.0.1:8972/ui/ 'n3.*Credit balance is too low'")
 	broken.Run(fmt.Sprintf("sleep %.0f; rm broken", max(0, brokenFor-time.Since(began)).Seconds()))
-	workstation.Eventually("raftboard results 'claims/*' | grep n3")
+	workstation.Eventually("raftboard results 'claims/*' --partial | grep n3")
 	for _, name := range names {
 		n.On(name).Run("touch go-on")
 	}
@@ -90,6 +90,6 @@ func TestABrokenMachineParksNothingAndAHungJobIsFoundFromAfar(t *testing.T) {
 	}
 	contains(t, workstation.Eventually("grep ^exit followed"), "exit 0")
 	contains(t, workstation.Run("grep waiting followed | paste -sd,"), "waiting for the database,still waiting\n")
-	contains(t, workstation.Run("raftboard results 'claims/*' -o jsonl 2>/dev/null | wc -l"), "199")
-	t.Log(workstation.Run("raftboard results 'claims/*' 2>/dev/null | grep -o 'n[123]$' | sort | uniq -c; cat followed"))
+	contains(t, workstation.Run("raftboard results 'claims/*' --partial -o jsonl 2>/dev/null | wc -l"), "199")
+	t.Log(workstation.Run("raftboard results 'claims/*' --partial 2>/dev/null | grep -o 'n[123]$' | sort | uniq -c; cat followed"))
 }
