@@ -124,10 +124,11 @@ func addVersion(rows *spool.Rows, e *boardpb.Entry, mark *boardpb.Mark) error {
 	if e.Deleted {
 		value = "(deleted)"
 	}
-	// The files go into the value's cell, as in results. They get no column, because the table's header may have been printed already.
-	if len(e.Attachments) > 0 {
-		value += " [" + transfer.Text(e.Attachments) + "]"
+	cells := []string{cli.Num(e.Version), cli.Num(e.Rev), render.Time(e.WallMs), e.Author, cli.Num(uint64(len(e.Value))), e.Loop, e.Source,
+		jsonform.MarkWord(mark), value}
+	if len(e.Attachments) > 0 { // a table without files has no column for them
+		rows.Table.Columns = append(rows.Table.Columns[:len(cells)], render.Column{Head: "FILES"})
+		cells = append(cells, transfer.Text(e.Attachments))
 	}
-	return rows.Add(nil, "", cli.Num(e.Version), cli.Num(e.Rev), render.Time(e.WallMs), e.Author, cli.Num(uint64(len(e.Value))), e.Loop, e.Source,
-		jsonform.MarkWord(mark), value)
+	return rows.Add(nil, "", cells...)
 }
