@@ -1137,8 +1137,6 @@ export type Problem = Result & {
   outdated_keys?: string[];
   ref?: string;
   skipped?: number;
-  try?: string;
-  try_note?: string;
   type?: string;
   withdrawn?: number;
 };
