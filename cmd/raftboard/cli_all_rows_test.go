@@ -115,6 +115,22 @@ func TestAPipeGetsEveryRowAndATerminalTheFirst(t *testing.T) {
 	}
 }
 
+func TestAPipeGetsEveryConflict(t *testing.T) {
+	t.Parallel()
+	_, run := commandsOnNewNode(t)
+	loop, _ := run(0, "", "loop open --ttl 1h -o name")
+	const conflicts = 201
+	for i := range conflicts {
+		phase := fmt.Sprintf(" p%d --loop %s", i, loop)
+		run(0, "", "phase define"+phase)
+		run(0, "", "phase write"+phase+` {"k":1} --read 0`)
+		run(0, "", "phase resolve"+phase+` {"k":2} --read 0 --seen 1 --strategy escalate`)
+	}
+	if out, said := run(0, "", "phase conflicts -o name"); countDistinct(`\S+`, out) != conflicts {
+		t.Errorf("printed %d conflicts: %s", countDistinct(`\S+`, out), said)
+	}
+}
+
 // The board cannot page through these, so a part must not pass for the whole.
 func TestAListingThatTheBoardCutsShortExitsWithFour(t *testing.T) {
 	t.Parallel()
