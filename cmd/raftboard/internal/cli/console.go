@@ -79,6 +79,7 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	auto := con.StdoutTerminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 	con.Out = &render.Printer{Out: con.Stdout, Form: form, Template: text, Terminal: con.StdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
+	con.keepOutOfResult(cmd, args)
 	con.In = userfile.NewReader(cmd.Context(), con.Stdin)
 	con.Command = cmd
 	if winshell.PipedByPowerShell5() {

@@ -117,7 +117,15 @@ func (v *ValueFlags) Read(in *userfile.Reader, args []string) ([]byte, error) {
 	case len(raw) == 0 && v.Field != "value": // the board decides whether a field other than "value" may be empty
 		return raw, nil
 	}
-	return raw, userfile.Value{Field: v.Field, Argument: literal, TextFlag: v.Field != patchField}.Check(raw)
+	value := userfile.Value{Field: v.Field, Argument: literal, TextFlag: v.Field != patchField}
+	// With --text, @FILE would be refused, so the advice must name the other way to send the file.
+	if file, isNamed := strings.CutPrefix(First(args), "@"); isNamed {
+		value.SendAsText = "to send the file as plain text, give --text --file " + hint.Quote(file)
+		if v.Flag != "" {
+			value.SendAsText = "to send the file as plain text, pipe it to standard input, and give --text " + v.Flag + " -"
+		}
+	}
+	return raw, value.Check(raw)
 }
 
 // ReadBeside is Read for a write that may attach files. With files, a value that is left out is null.

@@ -1,6 +1,7 @@
 package userfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -81,6 +82,8 @@ type Value struct {
 	Field    string // of the request, such as "value"
 	Argument bool   // it has passed through a shell
 	TextFlag bool   // the command has --text
+	// SendAsText, if set, is the advice for prose where adding --text is not enough.
+	SendAsText string
 }
 
 // Check refuses data that the board would refuse as no JSON, with the same code, field and offset. It
@@ -104,7 +107,7 @@ func (v Value) Check(data []byte) error {
 	case code == boardpb.Code_CODE_BAD_ENCODING:
 		_, hint = exitcode.Explain(CheckText(v.Field, text))
 	case v.TextFlag && !looksLikeJSON(text):
-		hint = proseHint
+		hint = cmp.Or(v.SendAsText, proseHint)
 	default:
 		hint = fmt.Sprintf("correct the JSON in line %d", line)
 	}
