@@ -37,8 +37,9 @@ type Lease struct {
 	grantedAt   time.Time
 	timeLimit   time.Duration // that the claim asked for
 
-	elsewhere atomic.Pointer[Attempt] // set once a wait, another process, or the end of a drain, is known to have ended it
-	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
+	output    atomic.Pointer[outputSource] // set once the job has looked for a kept output, or has uploaded its own
+	elsewhere atomic.Pointer[Attempt]      // set once a wait, another process, or the end of a drain, is known to have ended it
+	ticket    atomic.Pointer[ticket]       // set while a batch waits for the command that ends it
 
 	log         atomic.Pointer[joblog.Log] // nil until the attempt has something to tell
 	restOfBatch atomic.Pointer[[]*Lease]   // of the first lease of a batch, until they share its log
@@ -436,6 +437,7 @@ func (l *Lease) finish() bool {
 	if !l.leave(leaseClosed, Ended{}) {
 		return false
 	}
+	l.dropUsedOutput()
 	l.endContext(ErrWorkEnded)
 	return true
 }

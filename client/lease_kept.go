@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -13,7 +15,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A job may succeed while its output files cannot be stored. The client then keeps that output on this machine,
+// A job may succeed while its result or its files cannot be stored. The client then keeps that output on this machine,
 // and a later attempt uploads it instead of running the job again.
 
 // KeepOptions are the options of [Lease.UploadResult] and [Lease.UploadKept].
@@ -21,7 +23,23 @@ type KeepOptions struct {
 	TransferOptions
 	// Kind separates programs that work on the same items, but cannot use each other's results.
 	Kind string
+	// Command, if set, is the job's command line. If a result that the same command has made still cannot be stored, its item is parked
+	// again. Otherwise the job may have been corrected, so it runs again.
+	Command string
+	// Settle, if set, makes the result of a kept output, such as one with a Draft. It may add files to dir. Its error must be
+	// Permanent if it is about the output.
+	Settle func(ctx context.Context, done Done, dir string) (Done, error)
 }
+
+// outputSource is what a lease must remember in order to keep its output, should the board refuse the completion.
+type outputSource struct {
+	opts    KeepOptions
+	dir     string // from which the files were uploaded, if any
+	wasKept bool   // an earlier attempt has made the output
+}
+
+// ofWork are the options under which Work keeps the results of a function that does not look for kept output itself.
+func ofWork() KeepOptions { return KeepOptions{Kind: "Board.Work"} }
 
 // UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns the argument done, with the files below dir as
 // its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where
@@ -29,30 +47,91 @@ type KeepOptions struct {
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
+	l.output.Store(&outputSource{opts: opts, dir: dir})
 	isFolderFull := kept.Sweep // it removes old kept outputs, and then tells whether their folder is still full
 	done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, isFolderFull)
 	if err == nil || errors.Is(err, ErrItemCancelled) {
 		return done, err
 	}
-	if w := l.loop.worker; isFolderFull() && w != nil {
+	return done, l.Keep(done, dir, opts, err)
+}
+
+// Keep saves done and the directory dir, which may be "", as [Lease.UploadResult] does after a failed upload. cause says why they
+// cannot be stored. Keep returns it, with the place of the output in front.
+func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error {
+	if w := l.loop.worker; kept.Sweep() && w != nil {
 		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
 	}
 	place := l.keptAt(opts)
 	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
-		After: l.record(l.Context()).GetAfter(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
-	if unkept := place.Keep(dir, out); unkept != nil {
-		return done, fmt.Errorf("%w; the output could not be kept on this machine either: %v", err, unkept)
+		After: l.record(context.WithoutCancel(l.Context())).GetAfter(), Command: kept.Hash(opts.Command)}
+	if refused := resultOf(cause); refused.GetCode() == boardpb.Code_CODE_TOO_LARGE {
+		out.TooLarge = done.Draft == nil && refused.GetGot() == uint64(len(done.Result))
 	}
-	return done, l.reportKeptOutput(place, err)
+	out = withDone(out, done)
+	if unkept := place.Keep(dir, out); unkept != nil {
+		return fmt.Errorf("%w; the output could not be kept on this machine either: %v", cause, unkept)
+	}
+	return l.reportKeptOutput(place, cause)
+}
+
+func withDone(out kept.Output, done Done) kept.Output {
+	out.Result, out.ResultsKey, out.Cites = done.Result, done.ResultsKey, done.Cites
+	out.Draft, out.FromStdout, out.Attachments = done.Draft, done.FromStdout, done.Attachments
+	return out
+}
+
+func doneOf(out kept.Output) Done {
+	return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Draft: out.Draft, FromStdout: out.FromStdout, Attachments: out.Attachments}
+}
+
+// keepRefused is Keep for a completion that the board has refused.
+func (l *Lease) keepRefused(done Done, cause error) error {
+	source := l.output.Load()
+	switch {
+	case source == nil && l.loop.worker == nil: // the caller of Finish still has the result, and no later attempt would look for it
+		return cause
+	case source == nil:
+		return l.Keep(done, "", ofWork(), cause)
+	// The board drops uploads that no record names, so the files themselves are kept if they are still there.
+	case holdsAll(source.dir, done.Attachments):
+		done.Attachments = nil
+		return l.Keep(done, source.dir, source.opts, cause)
+	}
+	return l.Keep(done, "", source.opts, cause)
+}
+
+func holdsAll(dir string, files []*boardpb.Attachment) bool {
+	isGone := func(file *boardpb.Attachment) bool {
+		info, err := os.Stat(filepath.Join(dir, file.Name))
+		return err != nil || uint64(info.Size()) != file.Size
+	}
+	return dir != "" && len(files) > 0 && !slices.ContainsFunc(files, isGone)
+}
+
+// dropUsedOutput removes the kept output with which an attempt has ended, unless it had to be kept again.
+func (l *Lease) dropUsedOutput() {
+	if source := l.output.Load(); source != nil && source.wasKept && !l.keepsOutput.Load() {
+		_ = l.keptAt(source.opts).Remove() // if that fails, a later sweep removes it
+	}
+}
+
+// keptResult is UploadKept for a function that does not call that itself.
+func (w *worker) keptResult(ctx context.Context, lease *Lease) (done Done, found bool, err error) {
+	if w.opts.FinishesKept {
+		return done, false, nil
+	}
+	return lease.uploadKept(ctx, ofWork())
 }
 
 // UploadKept stores the output that [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work. If
 // found is true, skip the work and return the results done and err. UploadKept finds nothing if the item's input, note or
-// prerequisites have changed since, or if the cluster still cannot take such files.
+// prerequisites have changed since, or if the cluster still cannot take it.
 // If the output has hidden files that opts.Hidden does not settle, err parks the item again.
 // Under [Lease.FinishOnly], the work must not run, so found is always true. If there is no output to use, err postpones the item. If
 // the output's files are still refused, err parks the item again.
 func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
+	l.output.Store(&outputSource{opts: opts})
 	done, found, err = l.uploadKept(ctx, opts)
 	if !found && l.FinishOnly() {
 		return done, true, RetryAfter(0, kept.ErrNeedsJob)
@@ -87,23 +166,52 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	if changed || err != nil { // what cannot be checked may have changed
 		return done, false, nil
 	}
-	files, err := l.UploadDir(ctx, place.Files(), opts.TransferOptions)
+	var files []*boardpb.Attachment
+	done, err = l.resultOfKept(ctx, place, out, opts)
+	lacksResult := isPermanent(err)
+	if err == nil {
+		files, err = l.UploadDir(ctx, place.Files(), opts.TransferOptions)
+	}
 	switch {
 	case err == nil:
 		l.logCause(errors.New("the job did not run again, because this machine had kept the output of an earlier attempt"))
-		// If Remove fails, a later sweep removes the output.
-		_ = place.Remove()
-		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
-	// The files are refused for good, but the job may not run again either. The error below parks the item again.
+		l.output.Store(&outputSource{opts: opts, dir: place.Files(), wasKept: true})
+		done.Attachments = append(done.Attachments, files...)
+		return done, true, nil
+	// The same command would only be paid for making the same.
+	case lacksResult && opts.Command != "" && out.Command == kept.Hash(opts.Command):
+		err = fmt.Errorf("%w: %w", kept.ErrNotRunAgain, err)
+	// The output is refused for good, but the job may not run again either. The error below parks the item again.
 	case l.FinishOnly() && isPermanent(err):
 	// Only a person can settle hidden files, and the job would just make them again.
 	case resultOf(err).GetField() == attachfile.FieldHidden:
-	// The fault may lie with these files, and the attempt is still running, so the job can make new ones.
+	// The fault may lie with this output, and the attempt is still running, so the job can make a new one.
 	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
-		return done, false, nil
+		return Done{}, false, nil
 	}
-	return done, true, l.reportKeptOutput(place, err)
+	return Done{}, true, l.reportKeptOutput(place, err)
+}
+
+// resultOfKept returns the result of a kept output. The error is Permanent if there is still none that the board takes.
+func (l *Lease) resultOfKept(ctx context.Context, place kept.Place, out kept.Output, opts KeepOptions) (done Done, err error) {
+	done = doneOf(out)
+	if opts.Settle != nil {
+		if done, err = opts.Settle(ctx, done, place.Files()); err == nil {
+			err = place.Keep(place.Files(), withDone(out, done))
+		}
+	}
+	if err == nil && done.Draft != nil {
+		return done, Permanent(errors.New("this worker cannot make a result of it"))
+	}
+	// A program may keep a note of its own as the result, so only a size that the board has refused is checked.
+	if err == nil && out.TooLarge {
+		err = l.CheckResult(ctx, done)
+	}
+	if survivable(err) {
+		err = blamelessError{err}
+	}
+	return done, err
 }
 
 func (l *Lease) keptAt(opts KeepOptions) kept.Place {
@@ -113,7 +221,7 @@ func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 // reportKeptOutput adds the place of the kept output to an error. It also puts it into the attempt's progress,
 // because a postponed attempt has no reason of its own.
 func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
-	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
+	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Shown())
 	_ = l.Progress(where, nil) // the error says it too
 	l.keepsOutput.Store(true)
 	return &kept.Error{Cause: cause, Where: where}

@@ -71,6 +71,8 @@ type Done struct {
 	Result     []byte
 	ResultsKey string
 	FromStdout bool // Result is what Lease.Stdout got, so the log of a completed item leaves that out
+	// Draft is output of which no result could be made yet. Only Lease.Keep and KeepOptions.Settle use it.
+	Draft []byte
 
 	Attachments []*boardpb.Attachment // the files of the result, from Lease.UploadDir or Board.Upload
 	Cites       []string              // what the result rests on, as key@version
@@ -109,6 +111,8 @@ const partingTime = 3 * time.Second
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
 // A later Work with UntilEmpty returns the refusal before any job, while the full board cannot take that result.
+// A result that is too large, or finds no room, is kept on this machine. Once the board can take it, the item's next
+// attempt here stores it without calling fn.
 // Refusals that no retry can mend (wrong pattern, forbidden) end Work as an error.
 func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Context, *Lease) (Done, error)) error {
 	return b.work(ctx, opts, &worker{fn: fn})

@@ -186,7 +186,7 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		err = w.insist(lease, send)
 	}
 	if err != nil {
-		return w.notCompleted(lease, err), nil
+		return w.notCompleted(lease, done, err), nil
 	}
 	return lease.attemptWith(AttemptDone, nil), next
 }
@@ -200,7 +200,10 @@ func (l *Lease) mayHaveEnded(err error) bool {
 }
 
 // notCompleted ends an attempt whose completion was refused or got no answer.
-func (w *worker) notCompleted(lease *Lease, err error) Attempt {
+func (w *worker) notCompleted(lease *Lease, done Done, err error) Attempt {
+	if lacksRoom := errors.Is(err, ErrLimitBoardBytes) || blameless(err); lacksRoom {
+		err = lease.keepRefused(done, err)
+	}
 	switch {
 	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
@@ -214,7 +217,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	}
 	w.report(err)
 	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrTooLarge) {
-		return w.fail(lease, failkind.Check(resultTooLarge(lease, refused)))
+		return w.fail(lease, failkind.Check(lease.keepRefused(done, resultTooLarge(w.working, lease, done, refused))))
 	}
 	return w.fail(lease, failkind.Check(fmt.Errorf("the board refused the result: %w", err)))
 }

@@ -1,6 +1,8 @@
 package client
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -52,13 +55,36 @@ func checkResultSize(result []byte) error {
 }
 
 // resultTooLarge turns the refusal of a result's size into the reason for which its item is parked.
-func resultTooLarge(lease *Lease, refused *Error) error {
-	res := refused.Result
-	if strings.Contains(res.Field, "attachment") { // its own hint names the setting
+func resultTooLarge(ctx context.Context, lease *Lease, done Done, refused *Error) error {
+	if strings.Contains(refused.Result.Field, "attachment") { // its own hint names the setting
 		return Permanent(fmt.Errorf("the board refused the files of the result: %w", refused))
 	}
-	return Permanent(fmt.Errorf("the board refused the result: %w", &Error{Result: &boardpb.Result{Code: res.Code, Key: res.Key,
-		Field: res.Field, Got: res.Got, Limit: res.Limit, Message: res.Message, Hint: nextstep.AfterLargeResult(lease.loop.b.name, lease.Key())}}))
+	ctx, cancel := transfer.WithTimeout(ctx, partingTime)
+	defer cancel()
+	// That check knows which limit to raise. The board's own refusal stands if the check gets no answer, or if the limit has changed since.
+	if advised := lease.CheckResult(ctx, done); isPermanent(advised) {
+		return advised
+	}
+	return Permanent(fmt.Errorf("the board refused the result: %w", refused))
+}
+
+// CheckResult asks the board whether it takes a result of this size. If not, the error is Permanent, and says which limit to raise.
+func (l *Lease) CheckResult(ctx context.Context, done Done) error {
+	board, _, err := l.loop.b.Describe(ctx, ReadOptions{})
+	if err != nil {
+		return err
+	}
+	size := len(done.Result)
+	limit, setting := workerlimit.ResultBytes(cmp.Or(done.ResultsKey, l.Key()), board.GetHead().GetSettings())
+	switch {
+	case size <= limit:
+		return nil
+	case size > maxResult:
+		limit, setting = maxResult, ""
+	}
+	return Permanent(fmt.Errorf("the board refused the result: %w", &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: l.Key(),
+		Got: uint64(size), Limit: uint64(limit), Message: fmt.Sprintf("it has %d bytes, and the limit is %d", size, limit),
+		Hint: nextstep.AfterLargeResult(l.loop.b.name, l.Key(), setting)}}))
 }
 
 // isLast tells whether the worker parks the item if this attempt fails. With RetryFor, only the board can tell.

@@ -59,6 +59,9 @@ func (w *worker) callOne(ctx context.Context, lease *Lease) (Done, error) {
 	if w.opts.DrainTimeout > 0 {
 		defer w.giveBackIfStuck([]*Lease{lease})()
 	}
+	if done, found, err := w.keptResult(ctx, lease); found {
+		return done, err
+	}
 	return w.fn(withViewer(ctx, lease), lease)
 }
 
@@ -67,5 +70,18 @@ func (w *worker) callBatch(ctx context.Context, leases []*Lease) ([]ItemResult, 
 	if w.opts.DrainTimeout > 0 {
 		defer w.giveBackIfStuck(leases)()
 	}
-	return w.batch.fn(withViewer(underLeases(ctx, leases...), leases[0]), slices.Clone(leases))
+	var kept []ItemResult
+	fresh := make([]*Lease, 0, len(leases))
+	for _, lease := range leases {
+		if done, found, err := w.keptResult(ctx, lease); found {
+			kept = append(kept, ItemResult{Lease: lease, Done: done, Err: err})
+		} else {
+			fresh = append(fresh, lease)
+		}
+	}
+	if len(fresh) == 0 {
+		return kept, nil
+	}
+	results, err := w.batch.fn(withViewer(underLeases(ctx, fresh...), fresh[0]), fresh)
+	return append(slices.Clip(results), kept...), err
 }

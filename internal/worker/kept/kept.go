@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/attachfile"
 )
@@ -33,7 +34,14 @@ type Output struct {
 	Result      []byte
 	ResultsKey  string
 	Cites       []string
-	Listing     string // a hash of the names and sizes of the files
+	FromStdout  bool
+	Command     string // a hash of the command line that has made it, if it has one
+	TooLarge    bool   // the board has refused the size of Result
+	// Attachments are files of the result that were uploaded, and of which this machine has no copy.
+	Attachments []*boardpb.Attachment
+	// Draft is what the job has printed, as long as no result could be made of it. It lies in a file of its own.
+	Draft   []byte `json:"-"`
+	Listing string // see Place.listing
 }
 
 // Error says where the output is that could not be stored.
@@ -49,6 +57,9 @@ func (e *Error) Unwrap() error { return e.Cause }
 // ErrNeedsJob is a reason for giving an item back. The queue's budget is spent, and the board granted the item only so that the
 // worker could store or land work that was already finished. But the worker has found that the job has to run again.
 var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
+
+// ErrNotRunAgain begins the reason for parking an item whose kept output still makes no result that the board takes.
+var ErrNotRunAgain = errors.New("the job did not run again, as it would after retry --note")
 
 // Root is the folder of all outputs.
 func Root() string { return filepath.Join(os.TempDir(), fmt.Sprint("raftboard-kept-", os.Getuid())) }
@@ -73,10 +84,37 @@ func PlaceOf(item ...string) Place { return Place(filepath.Join(Root(), Hash(ite
 // Files is the directory of the files.
 func (p Place) Files() string { return p.path("files") }
 
+// Shown is where a person finds the output: the directory of the files, unless what could not be stored lies beside that.
+func (p Place) Shown() string {
+	if _, err := os.Stat(p.path(draftFile)); err == nil || platform.IsEmptyDir(p.Files()) {
+		return string(p)
+	}
+	return p.Files()
+}
+
 func (p Place) path(name string) string { return filepath.Join(string(p), name) }
 
-// Keep moves dir here, in place of the item's earlier output. It copies a directory that cannot be moved.
+// Keep moves dir here, in place of the item's earlier output. It copies a directory that cannot be moved. dir may also be p.Files(),
+// or "" for an output without files.
 func (p Place) Keep(dir string, out Output) error {
+	if dir != p.Files() {
+		if err := p.take(dir); err != nil {
+			return err
+		}
+	}
+	// The copy of the result is for a person, who could not read it in the record.
+	if err := cmp.Or(p.setFile(draftFile, out.Draft), p.setFile("value.json", out.Result)); err != nil {
+		return err
+	}
+	var bytes int64
+	out.Listing, bytes = p.listing(out)
+	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
+}
+
+const draftFile = "stdout"
+
+// take empties the place, and moves dir into it.
+func (p Place) take(dir string) error {
 	if err := os.Mkdir(Root(), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	} else if !rootIsOurs() {
@@ -85,15 +123,34 @@ func (p Place) Keep(dir string, out Output) error {
 	if err := cmp.Or(p.Remove(), os.Mkdir(string(p), 0o700)); err != nil {
 		return err
 	}
+	if dir == "" {
+		return os.Mkdir(p.Files(), 0o700)
+	}
 	makeLinksRelative(dir)
 	if os.Rename(dir, p.Files()) != nil {
 		if err := os.CopyFS(p.Files(), os.DirFS(dir)); err != nil {
 			return errors.Join(err, p.Remove())
 		}
 	}
-	var bytes int64
-	out.Listing, bytes = list(p.Files())
-	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
+	return nil
+}
+
+// setFile writes a file, or removes it if data is nil.
+func (p Place) setFile(name string, data []byte) error {
+	if data == nil {
+		return os.RemoveAll(p.path(name))
+	}
+	return os.WriteFile(p.path(name), data, 0o600)
+}
+
+// listing returns a hash of the parts of an output, and their size. A worker that lacks or does not know one of the parts computes
+// another hash, and so does not take the rest for the whole.
+func (p Place) listing(out Output) (hash string, bytes int64) {
+	hash, bytes = list(p.Files())
+	if out.Draft != nil || len(out.Attachments) > 0 {
+		hash = Hash(hash, fmt.Sprint(len(out.Draft), len(out.Attachments)))
+	}
+	return hash, bytes + int64(len(out.Draft)+len(out.Result))
 }
 
 // makeLinksRelative rewrites the symbolic links inside dir, so that they still work after dir is moved. If it cannot replace a
@@ -141,9 +198,12 @@ func (p Place) Read() (out Output, found bool) {
 		return out, false
 	}
 	text, err := os.ReadFile(p.path("result.json"))
-	listing, _ := list(p.Files())
-	found = err == nil && json.Unmarshal(text, &out) == nil && out.Listing == listing
-	return out, found
+	if err != nil || json.Unmarshal(text, &out) != nil {
+		return out, false
+	}
+	out.Draft, _ = os.ReadFile(p.path(draftFile)) // the listing tells whether there must be one
+	listing, _ := p.listing(out)
+	return out, out.Listing == listing
 }
 
 // Remove deletes the output.

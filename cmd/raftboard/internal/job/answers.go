@@ -23,7 +23,8 @@ import (
 // Answer is what the command of a batch has printed for one item.
 type Answer struct {
 	Result      []byte
-	Err         error // if set, there is no result
+	Err         error  // if set, there is no result
+	Draft       []byte // with Err, a result that no board takes
 	Park        bool
 	RetryAfter  time.Duration // above 0, the item is postponed
 	PauseWorker time.Duration // above 0, the item goes back and the worker rests
@@ -294,7 +295,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 	case result == nil:
 		return nil, `has neither "result" nor "error"`
 	case len(result) > state.MaxValueBytes:
-		answer.Err = ErrTooLarge
+		answer.Err, answer.Draft = ErrTooLarge, result
 	default:
 		if code, _, why := board.CheckJSON(result); code != boardpb.Code_CODE_UNSPECIFIED {
 			answer.Err = fmt.Errorf("the result is not JSON that a board accepts: %s", why)

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -36,7 +35,6 @@ const shortCommand = 20 * time.Millisecond
 type Runner struct {
 	Argv  []string
 	Dir   string // "": the worker's own
-	Text  bool   // the output is text even if it looks like JSON
 	Guard *Guard
 	// Steps is the directory through which "step --wait-for" or "--sleep" asks to end the command. If it is "", they cannot.
 	Steps StepDir
@@ -47,9 +45,6 @@ type Runner struct {
 
 	KeepFailed bool              // the worker stores the outputs of a command that fails
 	Hidden     attachfile.Hidden // what the worker does with hidden outputs
-
-	// ChangedLineEnds, if set, is called when the CRLF line ends within a result were changed to LF.
-	ChangedLineEnds func()
 
 	// Ended, if set, hears how the command has ended, while its background processes still run.
 	Ended func(ctx context.Context, ending error)
@@ -79,7 +74,7 @@ func (s *stream) Write(p []byte) (int, error) {
 	return s.lines.Write(p)
 }
 
-// Run gives the command an item's value on its standard input, and returns the result that its standard output makes.
+// Run gives the command an item's value on its standard input, and returns its standard output, which is nil only beside an error.
 // No process of the command's group survives the call. With RequireFinish, the error after exit status 0 is an
 // *UnfinishedError.
 func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) ([]byte, error) {
@@ -89,7 +84,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 		value = inputOf(value)
 	}
 	// The standard output goes to stdout, which collects the result, or with RequireFinish to said, which only logs it.
-	stdout := &output{overflow: stop, log: log.Stdout}
+	stdout := &output{data: []byte{}, overflow: stop, log: log.Stdout}
 	said := newStream(log.Show, log.Stdout)
 	stderr := newStream(log.Show, log.Stderr)
 	var to io.Writer = stdout
@@ -111,12 +106,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	case err != nil:
 		return nil, err
 	}
-	text := program.Text(stdout.data)
-	changedInside := len(text) < len(stdout.data) && bytes.Contains(bytes.TrimSpace(stdout.data), []byte("\r\n"))
-	if changedInside && r.ChangedLineEnds != nil {
-		r.ChangedLineEnds()
-	}
-	return resultOf(text, r.Text)
+	return stdout.data, nil
 }
 
 // RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it has printed count, no

@@ -3,31 +3,16 @@ package job
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/board"
-	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
 )
 
-// This file converts between JSON values and a command's streams: an item's value becomes its input, its output becomes
-// a result, and its other lines become text that is safe to show on a terminal.
-
-var (
-	// ErrTooLarge says that a command printed more than a value can hold.
-	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
-	// ErrNotText says that JSON cannot hold what a command printed.
-	ErrNotText = errors.New("the output is not UTF-8, or contains a NUL; " + hint.Local.Choose(
-		"write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64",
-		"have the program print UTF-8, as with chcp 65001 in a batch file, or write a file into the folder that RAFTBOARD_OUT names"))
-)
+// This file deals with a command's streams: an item's value becomes its input, its output is collected, and its other lines become
+// text that is safe to show on a terminal.
 
 // TextOf is an item's value as a command gets it: a JSON string as plain text, and any other value as one line of JSON.
 func TextOf(value []byte) (text string, hasValue bool) {
@@ -51,30 +36,11 @@ func inputOf(value []byte) []byte {
 	return []byte(strings.TrimSuffix(text, "\n") + "\n")
 }
 
-// resultOf turns a command's output into a result: nothing if it is empty, a JSON document if the board accepts it as one
-// and asText is false, and otherwise a string without the final newline.
-func resultOf(stdout []byte, asText bool) ([]byte, error) {
-	if len(stdout) == 0 {
-		return nil, nil
-	}
-	if !utf8.Valid(stdout) || bytes.IndexByte(stdout, 0) >= 0 {
-		return nil, ErrNotText
-	}
-	document := bytes.Trim(bytes.TrimPrefix(stdout, []byte("\ufeff")), " \t\r\n")
-	if code, _, _ := board.CheckJSON(document); !asText && code == boardpb.Code_CODE_UNSPECIFIED {
-		return document, nil
-	}
-	if line, found := bytes.CutSuffix(stdout, []byte("\n")); found {
-		stdout = bytes.TrimSuffix(line, []byte("\r"))
-	}
-	result := render.AppendString(nil, string(stdout))
-	if len(result) > state.MaxValueBytes {
-		return nil, ErrTooLarge
-	}
-	return result, nil
-}
+// longestOutput is where a command is taken for one that never stops printing. It is far above the largest value, so that an output
+// which is only too large can be kept.
+const longestOutput = 16 << 20
 
-// output collects a standard output up to the size of the largest value.
+// output collects a standard output up to longestOutput.
 type output struct {
 	data     []byte
 	tooLarge bool
@@ -86,7 +52,7 @@ func (o *output) Write(p []byte) (int, error) {
 	if o.log != nil {
 		_, _ = o.log.Write(p) // a command must not fail because of its log
 	}
-	o.tooLarge = o.tooLarge || len(o.data)+len(p) > state.MaxValueBytes
+	o.tooLarge = o.tooLarge || len(o.data)+len(p) > longestOutput
 	if o.tooLarge {
 		o.overflow(ErrTooLarge)
 	} else {

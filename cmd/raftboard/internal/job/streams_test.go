@@ -2,13 +2,11 @@ package job
 
 import (
 	"bytes"
-	"errors"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
 
-	"raftboard/fsm/state"
 	"raftboard/internal/testing/needs"
 )
 
@@ -19,22 +17,6 @@ func TestAnItemArrivesAsTextOrAsOneLineOfJSON(t *testing.T) {
 	} {
 		if got := string(inputOf([]byte(value))); got != want {
 			t.Errorf("%q arrives as %q, want %q", value, got, want)
-		}
-	}
-}
-
-func TestOutputIsJSONOnlyIfTheBoardAcceptsIt(t *testing.T) {
-	for stdout, want := range map[string]string{
-		"": "", "\n": `""`, " {\"a\": 1}\n": `{"a": 1}`, "\ufeff[1]\r\n": "[1]", "42\n": "42", "007\n": `"007"`,
-		" text \r\n": `" text "`, "1\n2\n\n": `"1\n2\n"`, `{"a":1,"a":2}`: `"{\"a\":1,\"a\":2}"`,
-	} {
-		if got, err := resultOf([]byte(stdout), false); err != nil || string(got) != want {
-			t.Errorf("%q becomes %q, %v; want %q", stdout, got, err, want)
-		}
-	}
-	for stdout, want := range map[string]error{"\xff": ErrNotText, "a\x00": ErrNotText, strings.Repeat(`"`, state.MaxValueBytes/2): ErrTooLarge} {
-		if _, err := resultOf([]byte(stdout), false); !errors.Is(err, want) {
-			t.Errorf("%.10q gives %v, want %v", stdout, err, want)
 		}
 	}
 }

@@ -54,6 +54,16 @@ type unstoredWork struct {
 	Offer     *boardpb.Offer // with the inherited files
 }
 
+// WithResult puts the item's result into the memo that Task.Files has got, if the command's output made none at that time.
+func WithResult(memo, result []byte) ([]byte, error) {
+	work := unstoredWork{Offer: &boardpb.Offer{}}
+	if err := json.Unmarshal(memo, &work); err != nil {
+		return nil, fmt.Errorf("the kept output is damaged: %w", err)
+	}
+	work.Offer.Result = result
+	return asJSON(work), nil
+}
+
 // KindOfOutput names the branch and the clone. Kept output is useless without its commit in this clone, so only a
 // worker with the same kind may take it.
 func (b *Branch) KindOfOutput() string { return fmt.Sprintf("git %s %s", b.Name, b.clone.dir) }

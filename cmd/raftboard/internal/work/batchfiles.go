@@ -34,6 +34,7 @@ func subdirOf(lease *client.Lease) string {
 
 func (w *workRun) filesInBatch(dirs *job.Dirs, lease *client.Lease) jobFiles {
 	f, name := w.filesOf(dirs, lease), subdirOf(lease)
+	f.inBatch = true
 	f.in, f.out = filepath.Join(f.in, name), filepath.Join(f.out, name)
 	return f
 }
@@ -68,6 +69,8 @@ func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) 
 	for i := range results {
 		if mayHaveKeptOutput(results[i].Lease) {
 			tried = append(tried, &results[i])
+		} else {
+			_, _, _ = w.filesOf(dirs, results[i].Lease).storeKept(w.aborted) // it only says how to keep a result that is refused
 		}
 	}
 	if len(tried) == 0 {
@@ -77,7 +80,7 @@ func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) 
 	var hadOutput sync.Map // by lease
 	moveEach(w.aborted, tried, func(ctx context.Context, item *client.ItemResult) error {
 		var found bool
-		if item.Done, found, item.Err = w.filesOf(dirs, item.Lease).storeKept(ctx); found {
+		if item.Done, found, item.Err = w.filesInBatch(dirs, item.Lease).storeKept(ctx); found {
 			hadOutput.Store(item.Lease, true)
 			return w.completeNow(item)
 		}

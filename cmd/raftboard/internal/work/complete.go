@@ -39,8 +39,15 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, attach transfe
 	if write.Files, err = transfer.Find(attach, write.Files...); err != nil {
 		return err
 	}
+	send := func() error {
+		err := a.sendCompletion(ctx, op, inJob)
+		if lacksRoom := tooLarge(err) || refusedFor(err, boardpb.Code_CODE_LIMIT_BOARD_BYTES); lacksRoom && inJob {
+			return a.leaveToWorker(op, attach, err)
+		}
+		return err
+	}
 	if len(write.Files) == 0 {
-		return a.sendCompletion(ctx, op, inJob)
+		return send()
 	}
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
@@ -53,7 +60,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, attach transfe
 	}
 	op.Attachments, err = write.Upload(ctx, a.remote, a.console)
 	if err == nil {
-		return a.sendCompletion(ctx, op, inJob)
+		return send()
 	}
 	refused := transfer.RefusalIn(err)
 	err = cli.Refused(err)
@@ -80,7 +87,7 @@ func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bo
 	return a.lease(ctx, "completed", op.Key, cmd)
 }
 
-// leaveToWorker hands a completion whose files cannot be stored to the worker. For that, it copies the files of --attach
+// leaveToWorker hands a completion whose result or files cannot be stored to the worker. For that, it copies the files of --attach
 // into $RAFTBOARD_OUT. Even if all that succeeds, it returns cause as an error, because the item is not done yet.
 func (a *app) leaveToWorker(op *boardpb.Complete, attach transfer.Attach, cause error) error {
 	out := cmp.Or(cli.Getenv("RAFTBOARD_OUT"), job.NoDir)

@@ -23,7 +23,32 @@ func (w *workRun) makeDirs() (dirs *job.Dirs, release func()) {
 
 func (w *workRun) filesOf(dirs *job.Dirs, lease *client.Lease) jobFiles {
 	return jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, keepFailed: w.runner.KeepFailed, hidden: w.runner.Hidden,
-		show: w.display.sayLost}
+		output: w.output, command: w.command, show: w.display.sayLost}
+}
+
+// lateDirs removes directories only once their attempt has ended. Until then the board may refuse the completion, and the client then
+// keeps the files.
+type lateDirs struct {
+	releases sync.Map // by attemptID
+	removing sync.WaitGroup
+}
+
+// release calls the argument release at once if no result has files, and otherwise after the attempt of a result that has some. The
+// attempts of a batch end together.
+func (d *lateDirs) release(release func(), results ...client.ItemResult) {
+	for _, item := range results {
+		if item.Err == nil && len(item.Done.Attachments) > 0 {
+			d.releases.Store(attemptID{item.Lease.Key(), item.Lease.Attempt()}, release)
+			return
+		}
+	}
+	release()
+}
+
+func (d *lateDirs) attemptEnded(at client.Attempt) {
+	if release, found := d.releases.LoadAndDelete(attemptID{at.Key, at.Number}); found {
+		d.removing.Go(release.(func())) // in the background, because the other jobs wait for this callback
+	}
 }
 
 func declareHiddenOutput(flags *pflag.FlagSet, hidden *client.Hidden) {

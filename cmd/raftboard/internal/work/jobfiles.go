@@ -3,8 +3,13 @@ package work
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/kept"
@@ -28,8 +34,12 @@ type jobFiles struct {
 	noLogs     bool
 	keepFailed bool
 	hidden     client.Hidden
-	kind       string               // see client.KeepOptions
-	show       func(warning string) // prints a warning, even under --quiet
+	output     outputFlags
+	inBatch    bool
+	// These three are the fields of client.KeepOptions. Without settleKept, the method settle is used.
+	kind, command string
+	settleKept    func(context.Context, client.Done, string) (client.Done, error)
+	show          func(warning string) // prints a warning, even under --quiet
 }
 
 func (f jobFiles) warn(format string, args ...any) {
@@ -103,8 +113,8 @@ func commandFailed(ending error) bool {
 }
 
 // store attaches the command's outputs to its result. ending is the command's error, and failed says that this is the
-// command's own fault. If the command has completed its item itself, it is too late to attach anything, so store only
-// warns.
+// command's own fault. If the command has completed its item itself, it is too late to attach anything, so store
+// keeps what the result lacks.
 //
 // ctx must outlast the lease, because the files of a failure are stored after its time limit too.
 func (f jobFiles) store(ctx context.Context, done client.Done, ending error, failed bool) (client.Done, error) {
@@ -134,13 +144,22 @@ func (f jobFiles) store(ctx context.Context, done client.Done, ending error, fai
 // storeKept uploads the output that this machine has kept from an earlier attempt. If it finds any, the command must
 // not run.
 func (f jobFiles) storeKept(ctx context.Context) (done client.Done, found bool, err error) {
-	if mayHaveKeptOutput(f.lease) {
-		done, err = f.upload(func(opts client.KeepOptions) (client.Done, error) {
-			done, found, err = f.lease.UploadKept(ctx, opts)
-			return done, err
-		})
+	if !mayHaveKeptOutput(f.lease) {
+		return f.lease.UploadKept(ctx, f.keepOptions()) // it finds nothing, but tells the lease how to keep a result that is refused
 	}
+	done, err = f.upload(func(opts client.KeepOptions) (client.Done, error) {
+		done, found, err = f.lease.UploadKept(ctx, opts)
+		return done, err
+	})
 	return done, found, err
+}
+
+func (f jobFiles) keepOptions() client.KeepOptions {
+	opts := client.KeepOptions{TransferOptions: client.TransferOptions{Hidden: f.hidden}, Kind: f.kind, Command: f.command, Settle: f.settleKept}
+	if opts.Settle == nil {
+		opts.Settle = f.settle
+	}
+	return opts
 }
 
 // mayHaveKeptOutput tells whether the item has had an earlier attempt, or was granted only so that its finished work gets
@@ -150,9 +169,10 @@ func mayHaveKeptOutput(lease *client.Lease) bool {
 }
 
 func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (client.Done, error) {
-	opts, stop := f.showProgress("storing its files")
-	opts.Hidden = f.hidden
-	done, err := send(client.KeepOptions{TransferOptions: opts, Kind: f.kind})
+	showing, stop := f.showProgress("storing its files")
+	opts := f.keepOptions()
+	opts.OnProgress = showing.OnProgress
+	done, err := send(opts)
 	adviseOnHidden(err, "start work or run with --hidden skip or include, and retry the item; the job does not run again")
 	if shown := stop(); shown && err == nil {
 		_ = f.lease.Progress("stored its files", nil)
@@ -161,7 +181,7 @@ func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (cl
 		// that text.
 		_ = f.lease.Progress(e.Where, nil)
 	}
-	if err != nil && !errors.Is(err, kept.ErrNeedsJob) {
+	if err != nil && !errors.Is(err, kept.ErrNeedsJob) && !errors.Is(err, kept.ErrNotRunAgain) {
 		err = fmt.Errorf("the files in RAFTBOARD_OUT could not be stored: %w", err)
 	}
 	return done, err
@@ -174,13 +194,14 @@ func adviseOnHidden(err error, advice string) {
 	}
 }
 
-// keepUnstored saves the files of a failed attempt on this machine, and says where. No later attempt takes them for its output.
-func (f jobFiles) keepUnstored() string {
-	place := kept.PlaceOf("failed", f.lease.Loop().Board().Name(), f.lease.Loop().Board().Incarnation(), f.lease.Key())
+// keepUnstored saves the attempt's files on this machine for a person, and says where. No later attempt takes them for its output.
+// dir is "" if that has failed. Files that were kept under the same label are replaced.
+func (f jobFiles) keepUnstored(label string) (where, dir string) {
+	place := kept.PlaceOf(label, f.lease.Loop().Board().Name(), f.lease.Loop().Board().Incarnation(), f.lease.Key())
 	if err := place.Keep(f.out, kept.Output{Key: f.lease.Key()}); err != nil {
-		return fmt.Sprintf("they could not be kept on this machine either: %v", err)
+		return fmt.Sprintf("they could not be kept on this machine either: %v", err), ""
 	}
-	return fmt.Sprintf("they are kept on %s in %s", client.ThisProcess().Host, place.Files())
+	return fmt.Sprintf("they are kept on %s in %s", client.ThisProcess().Host, place.Files()), place.Files()
 }
 
 const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for logs --download"
@@ -194,7 +215,8 @@ func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	case f.keepFailed:
 		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{Hidden: f.hidden}); err != nil {
 			adviseOnHidden(err, "give work or run --hidden skip or include")
-			f.warn("the files of the failed attempt at %s could not be stored: %v; %s", f.lease.Key(), err, f.keepUnstored())
+			where, _ := f.keepUnstored("failed")
+			f.warn("the files of the failed attempt at %s could not be stored: %v; %s", f.lease.Key(), err, where)
 		}
 	// The attempt has already ended on the board, so it is too late to add the note to the reason of the failure.
 	case failure == nil || f.lease.Context().Err() != nil:
@@ -234,12 +256,13 @@ func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop fun
 	}}, func() bool { return <-ended }
 }
 
-// checkResult is for an item that the command has completed itself. It warns of output files that the result lacks.
+// checkResult is for an item that the command has completed itself. It keeps output files that the result lacks.
 func (f jobFiles) checkResult(ctx context.Context) {
 	key := f.lease.Key()
 	page, _, err := f.lease.Loop().Board().ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: key, Keys: []string{key}}, client.ReadOptions{})
 	if len(page.GetItems()) == 0 {
-		f.warn("it is not known whether the result of %s has %s: %v", key, fileNames(job.ListOutputs(f.out, f.hidden)), cmp.Or(err, errors.New("the item is no longer done")))
+		f.keepLate(fmt.Sprintf("it is not known whether the result of %s has %s: %v", key, fileNames(job.ListOutputs(f.out, f.hidden)),
+			cmp.Or(err, errors.New("the item is no longer done"))))
 		return
 	}
 	f.checkAttached(page.Items[0].Attachments)
@@ -247,12 +270,37 @@ func (f jobFiles) checkResult(ctx context.Context) {
 
 func (f jobFiles) checkAttached(attached []*boardpb.Attachment) {
 	left := slices.DeleteFunc(job.ListOutputs(f.out, f.hidden), func(file job.File) bool {
-		return slices.ContainsFunc(attached, func(a *boardpb.Attachment) bool { return a.Name == file.Name && a.Size == uint64(file.Size) })
+		return slices.ContainsFunc(attached, func(a *boardpb.Attachment) bool { return a.Name == file.Name && f.isUnchanged(a) })
 	})
 	if len(left) > 0 {
-		f.warn("the command completed %s itself, and these files in RAFTBOARD_OUT were not attached: %s. Write them before the completion; "+
-			"an agent needs the bridge that raftboard mcp config sets up", f.lease.Key(), fileNames(left))
+		f.keepLate(fmt.Sprintf("the command completed %s itself, and these files in RAFTBOARD_OUT were not attached: %s. Write them before the completion; "+
+			"an agent needs the bridge that raftboard mcp config sets up", f.lease.Key(), fileNames(left)))
 	}
+}
+
+// isUnchanged tells whether an output file still has the content that was attached.
+func (f jobFiles) isUnchanged(attached *boardpb.Attachment) bool {
+	path := filepath.Join(f.out, attached.Name)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || uint64(info.Size()) != attached.Size {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	hash := sha256.New()
+	_, err = io.Copy(hash, file)
+	return err == nil && hex.EncodeToString(hash.Sum(nil)) == attached.Sha256
+}
+
+// keepLate keeps files that came too late for the item's result, which never changes. So they can only be stored under another key.
+func (f jobFiles) keepLate(problem string) {
+	where, dir := f.keepUnstored(fmt.Sprint("late in generation ", f.lease.Generation()))
+	if dir != "" {
+		where += fmt.Sprintf("; to store them, run there: raftboard set NEW_KEY -b %s --attach %s", f.lease.Loop().Board().Name(), hint.Quote(dir))
+	}
+	f.warn("%s; %s", problem, where)
 }
 
 // namedFiles is how many files a warning or a prompt names.

@@ -164,6 +164,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	dirs := guard.MakeDirs()
 	files := jobFiles{lease: lease, in: dirs.In(), out: dirs.Out(), noDirs: dirs.Err, noLogs: f.noLogs, keepFailed: f.keepFailed, hidden: f.hidden,
 		kind: fmt.Sprintf("run %q", argv), show: func(warning string) { a.console.WarnOfLoss("%s", warning) }}
+	files.command = files.kind
 	defer removeDirs(files.show, dirs)
 	files.warnOfInputs()
 	if done, found, err := files.storeKept(ctx); found {
@@ -368,13 +369,12 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 // finishWith ends the lease with the command's result, or with its failure if that is not nil, and says what became of the item.
 // unread is the error of reading the file of --result, if any.
 func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, failure, unread error) error {
-	advice := nextstep.AfterLargeResult(a.g.Board, lease.Key())
 	fate := job.Fate(failure)
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
 	}
 	if unread != nil {
-		failure = f.failureOfUnread(unread, advice)
+		failure = failureOfUnread(unread, nextstep.AfterLargeResult(a.g.Board, lease.Key(), ""))
 	}
 	var pause time.Duration
 	// Delay a failed item, because otherwise the next "run --next" would get the same item at once.
@@ -398,15 +398,15 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	if endedByRun {
 		a.console.Warn("%s  rev %d", whatRunDid(lease.Key(), outcome, failure), r.GetRev())
 	}
-	if outcome == client.AttemptParked && tooLarge(err) {
-		a.console.Warn("to get it done, %s", advice)
+	if lacksRoom := tooLarge(err) || refusedFor(err, boardpb.Code_CODE_LIMIT_BOARD_BYTES); lacksRoom && endedByRun {
+		a.console.Suggest("to see where the output is, and how to store it: {why $key}", lease.Key())
 	}
 	return err
 }
 
 // failureOfUnread returns the failure to record when reading the file of --result gave the error unread. advice says what to
 // do about a result that is too large.
-func (f *runFlags) failureOfUnread(unread error, advice string) error {
+func failureOfUnread(unread error, advice string) error {
 	if tooLarge(unread) {
 		return client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
 	}

@@ -27,8 +27,6 @@ func checkBatch(size int, runner *job.Runner) error {
 		return exitcode.Usagef("--batch 32; add -j to run several batches at once", "--batch %d is not between 1 and %d", size, client.MaxBatch)
 	case runner.RequireFinish || runner.Prompt:
 		return exitcode.Usagef("leave out --batch", "--require-finish and --prompt give an agent one item, and --batch gives a command several")
-	case runner.Text:
-		return exitcode.Usagef(`leave out --text, and print {"key":…,"result":"TEXT"}`, "with --batch, each result is the JSON in its line of the output")
 	}
 	return nil
 }
@@ -82,7 +80,7 @@ func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
 		results[i].Lease = lease
 	}
 	dirs, release := w.makeDirs()
-	defer release()
+	defer func() { w.lateDirs.release(release, results...) }()
 	// This machine may have kept the output of some items from an earlier attempt. fresh is the other items, which need the
 	// command.
 	if fresh := w.storeKeptOfBatch(dirs, results); len(fresh) > 0 {
@@ -142,6 +140,11 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 			} else {
 				w.display.sayLost("warning: " + uncounted.Error())
 			}
+		}
+		if answer.Draft != nil {
+			files := w.filesInBatch(dirs, item.Lease)
+			item.Err = files.keep(client.Done{Draft: answer.Draft}, files.unfit(answer.Err))
+			continue
 		}
 		err := failure // the error of the command as a whole, which stays unless the command has answered this item
 		switch {

@@ -346,8 +346,6 @@ func (d *workDisplay) finish(err error) error {
 		}
 		if where, is := errors.AsType[*kept.Error](err); is {
 			d.draw(where.Where+"; start work again on this machine once it can be stored\n", "")
-		} else if d.untilEmpty && errors.Is(err, client.ErrLimitBoardBytes) {
-			d.draw("note: a job whose result was refused must run again; without --until-empty, a worker keeps its results until there is room\n", "")
 		}
 		return cli.Refused(err)
 	}

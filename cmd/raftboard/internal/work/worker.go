@@ -32,16 +32,22 @@ const (
 func (a *app) workerCommand() *cobra.Command {
 	var opts client.WorkOptions
 	var runner job.Runner
+	var output outputFlags
 	var batch int
 	var git land.Options
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
 exits with 0, its stdout is the result. Otherwise the item is retried, and after its last attempt it
-is parked: set aside until "raftboard retry". A result that is too large parks it at once. If CMD runs
+is parked: set aside until "raftboard retry". If CMD runs
 "raftboard release --retry-after 30s", the item comes back later without using an attempt. With
 --pause-worker instead, this worker rests and the others take over.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
+
+An object, an array or a plain value such as 42 is stored as JSON, and other output as text, without
+its final newline. Output such as 3.10 or "To be" could be either, so it needs --text or --json. Output
+that is unclear, too large or binary parks its item, and stays on this machine. Once a flag or a
+higher limit lets it in, a retry stores it without running CMD again.
 
 With -I {}, each argument {} becomes the item's text, and stdin is empty. To build a longer argument,
 use a shell, and keep {} out of its script:
@@ -145,8 +151,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("add --require-finish", "--prompt needs --require-finish, because the prompt tells the agent to complete its item itself")
 			case runner.Instruction != "" && !runner.Prompt:
 				return exitcode.Usagef("give --require-finish, and leave --prompt on", "--instruction is a part of an agent's prompt")
-			case runner.Text && runner.RequireFinish:
-				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
+			}
+			if err := output.check(c.Flags(), runner.RequireFinish); err != nil {
+				return err
 			}
 			// These options are for agents. The board slows the worker down if it fails several items in a row. And each
 			// item gets a loop (a session on the board) of its own, so that the locks that its job leaves behind end with
@@ -187,7 +194,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			} else if opts.MaxAttempts == 0 && opts.RetryFor == 0 {
 				opts.MaxAttempts = boardpb.NoAttemptLimit
 			}
-			return a.work(ctx, b, opts, batch, git, &runner, line)
+			return a.work(ctx, b, opts, batch, git, &runner, output, line)
 		}})
 	c.SetFlagErrorFunc(a.explainFlagError)
 	declareReplace(c.Flags())
@@ -207,7 +214,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
 	declareHiddenOutput(c.Flags(), &runner.Hidden)
-	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
+	output.declare(c.Flags())
 	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
 		"with --require-finish, put a prompt with the item on stdin (default: if CMD is claude, codex, gemini or opencode)")
@@ -220,6 +227,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 type workRun struct {
 	*app
 	runner      *job.Runner
+	output      outputFlags
+	command     string // see client.KeepOptions
+	lateDirs    lateDirs
 	branch      *land.Branch // nil without --git
 	display     *workDisplay
 	timeLimit   time.Duration
@@ -238,7 +248,7 @@ type workRun struct {
 }
 
 // work runs the worker. If batch is 0, each command gets one item as it is, and not as a line of JSON.
-func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner, line commandLine) error {
+func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner, output outputFlags, line commandLine) error {
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
@@ -251,8 +261,8 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	runner.Guard = guard
 	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, retriesFor: opts.RetryFor > 0, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
 	display.foldRepeats()
-	runner.ChangedLineEnds = sync.OnceFunc(func() {
-		display.say("note: in results, CRLF is stored as LF; to keep exact line ends, print a JSON string or write a file")
+	output.ChangedLineEnds = sync.OnceFunc(func() {
+		display.say("note: in results, CRLF is stored as LF; to keep exact line ends, give --as-file, or print a JSON string under --json")
 	})
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
@@ -260,11 +270,16 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.DrainTimeout = 0    // limitDrain enforces the timeout in the client's place
 	opts.FinishesKept = true // a job first stores the output that this machine has kept from an earlier attempt
 	opts.Abort = aborted.Done()
-	opts.OnItem, opts.OnProgress, opts.OnError = display.attempt, display.progress, display.trouble
+	opts.OnProgress, opts.OnError = display.progress, display.trouble
 	opts.Loop.TTL, opts.Loop.Label = min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), "work"
 
-	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
+	w := &workRun{app: a, runner: runner, output: output, command: fmt.Sprintf("%q", runner.Argv), display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
 		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
+	opts.OnItem = func(at client.Attempt) {
+		display.attempt(at)
+		w.lateDirs.attemptEnded(at)
+	}
+	defer w.lateDirs.removing.Wait()
 	awaitSweep := sweepDirs()
 	defer awaitSweep()
 	stopWatching := display.watchWaits(ctx, b, opts.Pattern)
@@ -366,7 +381,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, w.parkUnfit(err)
 	}
 	dirs, release := w.makeDirs()
-	defer release()
+	defer func() { w.lateDirs.release(release, client.ItemResult{Lease: lease, Done: done, Err: err}) }()
 	files := w.filesOf(dirs, lease)
 	files.warnOfInputs()
 	if w.branch == nil {
@@ -392,7 +407,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if lease.HasAttachments() && w.line.mayMissFiles(input, commandFailed(err)) {
 		w.noteOnce(adviceOnFiles())
 	}
-	return files.store(w.aborted, done, err, commandFailed(err))
+	return files.storePrinted(w.aborted, done, err)
 }
 
 // parkUnfit parks an item whose input -I cannot turn into an argument, since another attempt would not change that.
@@ -407,6 +422,7 @@ func (w *workRun) noteOnce(advice string) {
 	}
 }
 
+// runIn runs the command, and returns its standard output as a draft.
 func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, input []byte, place land.Place, log job.Log) (client.Done, error) {
 	lease := files.lease
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
@@ -426,9 +442,9 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	defer stopForwarding()
 	runner := w.runnerFor(files.in)
 	runner.Argv, runner.Dir = argv, place.Dir
-	result, err := runner.Run(ctx, input, place.Env, log)
+	printed, err := runner.Run(ctx, input, place.Env, log)
 	storePendingSteps(w.aborted, files.in, lease, w.display.sayLost)
-	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
+	done, err := files.outcome(client.Done{Draft: printed, FromStdout: true}, err)
 	return done, files.afterPermanent(ctx, afterRefusedChild(files.in, w.explain(lease, err)))
 }
 

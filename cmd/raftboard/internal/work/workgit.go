@@ -119,7 +119,29 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 	// over. Only the command must stop with the lease, so the function Run below ties it to the lease again.
 	ctx, stop := files.lease.FinishContext(ctx)
 	defer stop()
-	var commandErr error
+	// The result is only sent when the work lands. So it is checked before, while the files and the commit can still be kept with it.
+	settle := func(ctx context.Context, done client.Done, out string) (client.Done, error) {
+		settled, err := files.settle(ctx, done, out)
+		if err == nil && len(done.Draft) > 0 {
+			if tooLarge := files.lease.CheckResult(ctx, settled); errors.Is(tooLarge, client.ErrTooLarge) { // after another error, the landing decides
+				return done, tooLarge
+			}
+		}
+		return settled, err
+	}
+	files.settleKept = func(ctx context.Context, kept client.Done, out string) (client.Done, error) {
+		if kept.Draft == nil {
+			return kept, nil
+		}
+		settled, err := settle(ctx, client.Done{Draft: kept.Draft}, out)
+		if err != nil {
+			return kept, err
+		}
+		memo, err := land.WithResult(kept.Result, settled.Result)
+		return client.Done{Result: memo}, err
+	}
+	var commandErr, unfit error
+	var draft []byte // with unfit
 	err := w.branch.Attempt(ctx, land.Task{Lease: files.lease, Input: input, Env: env, Log: log,
 		Run: func(ctx context.Context, place land.Place) (done client.Done, err error) {
 			if err := context.Cause(files.lease.Context()); err != nil {
@@ -128,6 +150,10 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 			ctx, stop := withLease(ctx, files.lease)
 			defer stop()
 			done, commandErr = w.runIn(ctx, files, argv, input, place, log)
+			if commandErr == nil {
+				done, unfit = settle(ctx, done, files.out)
+				draft, done.Draft = done.Draft, nil
+			}
 			return done, commandErr
 		},
 		Kept: files.storeKept,
@@ -138,6 +164,9 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, i
 			if offer != nil {
 				files.checkAttached(offer.Attachments)
 				return offer.Attachments, nil
+			}
+			if unfit != nil {
+				return nil, files.keep(client.Done{Result: memo, Draft: draft}, unfit)
 			}
 			done, err := files.store(ctx, client.Done{Result: memo}, nil, false)
 			return done.Attachments, err
