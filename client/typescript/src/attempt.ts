@@ -25,6 +25,7 @@ import { guidedJob } from "./guesses.js";
 import { beginCalls, forgetCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { Encoded, encode, encoding } from "./json.js";
+import { KeptOutput } from "./kept.js";
 import type { Lease } from "./lease.js";
 import { withHidden } from "./listing.js";
 import { removeTree } from "./remove-tree.js";
@@ -44,6 +45,9 @@ const RUNNING_STEPS_MS = 60_000;
 /** After a wait has suspended a job, the next job starts at most this much later, so that a `finally` can free what that job needs. */
 const UNWINDING_MS = 1000;
 const HAS_OUTPUTS = "the files in job.outputDir would be lost: write them after the last wait";
+
+/** The output has hidden files, and the worker was not told what to do with them. */
+class HiddenOutput extends Permanent {}
 
 type Ending = keyof WorkSummary;
 /** How an attempt counts in the summary if its lease has ended for this cause. */
@@ -105,7 +109,8 @@ export class Attempt {
   #newsRev = 0;
   #inputDir: string | undefined;
   #outputDir: string | undefined;
-  #keepsOutputDir = false;
+  /** This machine has output of the job that could not be stored. */
+  #keepsOutput = false;
 
   constructor(
     readonly lease: Lease,
@@ -166,6 +171,7 @@ export class Attempt {
     this.#beganRev = lease.session.rev;
     beginCalls(lease.grant.lease);
     try {
+      if (await this.#storeKept()) return "done";
       await this.#prepare();
       const result = await new Promise((resolve, reject) => {
         this.#stopWaiting = reject;
@@ -181,12 +187,7 @@ export class Attempt {
       if (lostGetters) this.#steps.complain(lostGetters);
       const encoded = this.#encodeResult(result);
       this.waits.checkAnswersRead();
-      const attachments = this.#outputDir ? await this.#storeOutputs(this.#outputDir) : undefined;
-      const askedAt = now();
-      const { claim } = await this.#end("complete", { result: encoded, attachments, ...nextClaim() }).catch((error) => {
-        throw lease.rejected(unstorable("the result", error));
-      });
-      if (claim?.lease) this.next = { grant: claim, askedAt };
+      await this.#deliver(encoded, nextClaim);
       return "done";
     } catch (error) {
       // A wait that is still on its way may suspend the item during close(). So this notes first whether a wait has ended the job.
@@ -208,6 +209,61 @@ export class Attempt {
     }
   }
 
+  /** Completes the item. If the board cannot take the job's output, that is kept for a later attempt. */
+  async #deliver(result: Encoded, nextClaim: () => Answer): Promise<void> {
+    try {
+      const attachments = this.#outputDir ? await this.#storeOutputs(this.#outputDir) : undefined;
+      const askedAt = now();
+      const { claim } = await this.#end("complete", { result, attachments, ...nextClaim() }).catch((error) => {
+        throw this.lease.rejected(unstorable("the result", error));
+      });
+      if (claim?.lease) this.next = { grant: claim, askedAt };
+    } catch (error) {
+      if (!(error instanceof Permanent || error instanceof StopWork)) throw error;
+      const kept = new KeptOutput(this.lease.session, this.lease.grant);
+      await kept.keep(result, this.#outputDir).catch((cause) => {
+        if (cause instanceof StopWork) throw cause;
+        this.lease.session.warn(`the output of ${this.lease.grant.key} could not be kept on this machine: ${cause}`);
+        throw error;
+      });
+      throw this.#namingPlace(kept, error);
+    }
+  }
+
+  /** Completes the item with the output that an earlier attempt has kept on this machine. Returns false if the job must run. */
+  async #storeKept(): Promise<boolean> {
+    const { lease } = this;
+    if (!lease.grant.previous?.length) return false;
+    const kept = new KeptOutput(lease.session, lease.grant);
+    const result = await kept.find().catch((error) => {
+      throw isTransient(error) ? new RetryAfter(FILES_DELAY_MS, `its kept output cannot be checked now: ${error}`) : error;
+    });
+    if (!result) return false;
+    try {
+      const attachments = await this.#storeOutputs(kept.files);
+      // This goes without the last report, after which the job could log nothing.
+      await lease.send("POST", "complete", { body: { result, attachments } }).catch((error) => {
+        throw lease.rejected(unstorable("the result", error));
+      });
+    } catch (error) {
+      // Hidden files need only a worker with the option for them.
+      if (error instanceof StopWork || error instanceof HiddenOutput) throw this.#namingPlace(kept, error);
+      if (lease.loss || isTransient(error)) throw error;
+      this.journal.log(`the job runs again, because its earlier output still cannot be stored: ${error}`);
+      return false;
+    }
+    await kept.remove().catch((error) => lease.session.warn(`cleaning up after ${lease.grant.key} failed: ${error}`));
+    return true;
+  }
+
+  /** Says where an output is kept. The place comes first in a reason, because the board cuts a long one. */
+  #namingPlace(kept: KeptOutput, error: Error): unknown {
+    this.#keepsOutput = true;
+    if (error instanceof Permanent) return this.lease.rejected(new Permanent(`${kept.where}; ${error.message}`, { cause: error.cause }));
+    this.lease.session.warn(`${this.lease.grant.key}: ${kept.where}; start a worker there once it can be stored`);
+    return error;
+  }
+
   async #storeOutputs(directory: string): Promise<Attachment[]> {
     const { lease } = this;
     const send = (call: Call) => (this.#pastDeadline ? Promise.reject(this.#interruption) : lease.upload(call));
@@ -215,9 +271,7 @@ export class Attempt {
       return await uploadOutputs(send, directory, this.options);
     } catch (error) {
       if (!hasCode(error, "bad_request") || error.details.field !== "hidden") throw lease.rejected(error);
-      this.#keepsOutputDir = true;
-      const fix = 'pass work the option hidden: "skip" or "include", and retry the item';
-      throw lease.rejected(new Permanent(`job.outputDir is kept as ${directory}; ${fix}; ${error.details.message}`));
+      throw new HiddenOutput(`pass work the option hidden: "skip" or "include", and retry the item; ${error.details.message}`);
     }
   }
 
@@ -355,7 +409,13 @@ export class Attempt {
     const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
     const park = isPermanent(error);
     const how = park ? { park } : { retry_after_ms: retryForMs ? undefined : retryAfterMs };
-    const body = { ...how, kind: this.#kindOf(error), failed_wait: failedWaitOf(error), reason };
+    const body = {
+      ...how,
+      kind: this.#kindOf(error),
+      keeps_output: this.#keepsOutput || undefined,
+      failed_wait: failedWaitOf(error),
+      reason,
+    };
     const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
     const isLast = !retryForMs && maxAttempts && grant.attempt >= maxAttempts;
     return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));
@@ -409,7 +469,7 @@ export class Attempt {
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
     await forgetCalls(grant.lease).catch(warn);
-    for (const directory of [this.#inputDir, !this.#keepsOutputDir && this.#outputDir]) {
+    for (const directory of [this.#inputDir, this.#outputDir]) {
       if (directory) await removeTree(directory).catch(warn);
     }
   }

@@ -34,7 +34,7 @@ export async function uploadOutputs(send: SendPiece, directory: string, options:
     await search.add(directory, "");
     return await uploadAll(send, search.files());
   } catch (cause) {
-    // The caller words the refusal of hidden files, because it keeps the directory.
+    // The caller words the refusal of hidden files, because it names the option of work.
     if (!hasCode(cause, "too_large", "bad_request", "bad_path") || cause.details.field === "hidden") throw cause;
     throw new Permanent(`the files in job.outputDir cannot be stored: ${cause.message}`, { cause });
   }

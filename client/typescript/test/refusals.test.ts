@@ -161,9 +161,8 @@ describe("hidden files", { concurrency: 4, timeout: 120_000 }, () => {
       folder = fill(job.outputDir);
     };
     const { details } = await board.work("claims/*", job, draining).catch((error) => error);
-    assert.match(details.parked[0].reason, RegExp(`kept as ${folder}.*hidden: "skip".*\\.env`));
-    assert.deepEqual([details.summary.failed, readFileSync(`${folder}/a.txt`, "utf8")], [1, "a.txt"]);
-    rmSync(folder, { recursive: true });
+    const [, place] = /kept on .* in (.*?); .*hidden: "skip".*\.env/.exec(details.parked[0].reason) ?? [];
+    assert.deepEqual([details.summary.failed, readFileSync(`${place}/files/a.txt`, "utf8")], [1, "a.txt"]);
     for (const [hidden, status, names] of [["skip", "parked", ["a.txt"]] as const, ["include", "done", ALL] as const]) {
       await board.request("POST", "items/retry", { body: { key: "claims/a", status } });
       await board.work("claims/*", job, { ...draining, hidden });

@@ -4,8 +4,8 @@ import asyncio
 import base64
 import errno
 import socket
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
@@ -245,6 +245,22 @@ async def store_outputs(
     return {"attachments": references(files)} if files else {}
 
 
+@asynccontextmanager
+async def keeping_refused(hold: Hold, run: Runner, completion: Object, hidden: Hidden = None) -> AsyncIterator[None]:
+    """Keep a job's result and outputs on this machine if the board has no room for the completion in the block."""
+    space = hold.workspace
+    try:
+        yield
+    except Error as error:
+        # Without a worker, the caller still has the result, and no later attempt would look for it.
+        has_worker = space.worker or (space.inherited and space.outputs)
+        if has_worker and error.code in ("too_large", "limit_board_bytes", "limit_attachments"):
+            with suppress(OSError):  # The refusal says more than a full disk would.
+                _keep_outputs(hold, space.outputs or space.directory("out"), completion, hidden)
+                await _note_after(hold, run, error)
+        raise
+
+
 def _keep_outputs(hold: Hold, outputs: Path, completion: Object, hidden: Hidden) -> None:
     """Arrange for outputs that could not be stored to be kept on this machine.
 
@@ -257,7 +273,7 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object, hidden: Hidden)
             place.refused = sizes_in(outputs)
         space.unstored = (place, completion and completion | given(hidden=hidden))
         hold.attempt_log.keeps_output = True
-        hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
+        hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.shown}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         # `raftboard work` has started this process, and owns the directory. Leave it the completion in a file.
         result = base64.b64encode(encode(completion["result"])).decode()

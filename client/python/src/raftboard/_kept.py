@@ -1,4 +1,4 @@
-"""Keeps the output of a job on this machine if the job succeeded but its files could not be stored.
+"""Keeps the output of a job on this machine if the job succeeded but its result or files could not be stored.
 
 A later attempt can then store that output instead of running the job again. The Go worker uses the same folder, in
 internal/worker/kept.
@@ -85,6 +85,11 @@ class KeptOutput:
         version = grant.get("posted_version") or grant.get("version")
         # This hash changes when the item's input, the note of a retry or a prerequisite's result changes.
         self._task = _hash([version, grant.get("retried", {}).get("note", ""), needs])
+
+    @property
+    def shown(self) -> Path:
+        """Where a person finds the output. A result without files is in result.json, beside their directory."""
+        return self.files if self.refused else self._place
 
     def keep(self, outputs: Path, completion: Object) -> None:
         """Move the outputs here. Without a completion, no later attempt uses them, and they are only for a person."""

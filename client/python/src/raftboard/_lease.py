@@ -19,7 +19,7 @@ from ._engine import Runner, T, engine
 from ._errors import Gone
 from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
-from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
+from ._jobfiles import excusing_full_disk, fetch_inputs, keeping_refused, store_outputs
 from ._lock_waiting import holding_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
@@ -349,7 +349,9 @@ class AsyncLease(ItemGrant, AsyncGrant):
             files = await store_outputs(self._held, self._run, completion, attach, hidden, progress)
             body = self._held.encode_result(completion | files)
             request = Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None)
-            return await self._finish(request, "done")
+            # The files of `attach` are not kept, so without them no later attempt may use the completion.
+            async with keeping_refused(self._held, self._run, {} if attach else completion, hidden):
+                return await self._finish(request, "done")
 
     @needing_await
     @explaining_arguments

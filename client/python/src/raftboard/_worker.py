@@ -19,6 +19,7 @@ from typing import Any, Generic, TypeVar
 
 from . import _kept
 from ._causes import (
+    FILES_RETRY_AFTER,
     NoRoomOnDisk,
     StopWork,
     disk_limit_of,
@@ -44,7 +45,7 @@ from ._idling import IdleWait
 from ._job_context import writes_under
 from ._job_stopping import GRACE
 from ._jobagent import as_agent
-from ._jobfiles import Outage, excusing_full_disk, find_kept_output, store_failed, store_outputs
+from ._jobfiles import Outage, excusing_full_disk, find_kept_output, keeping_refused, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._patterns import may_overlap
@@ -453,11 +454,16 @@ class BaseWorker(ABC, Generic[C]):
             if (delay := postponement(error)) is not None:
                 await self._postpone(lease, delay, error)
                 return True
-            if isinstance(error, LeaseLost | Unavailable | RateLimited):
+            is_full = isinstance(error, Error) and error.code == "limit_board_bytes"
+            if is_full and not self.options.until_empty:
+                await self._postpone(lease, FILES_RETRY_AFTER, error)
+                return True
+            if is_full or isinstance(error, LeaseLost | Unavailable | RateLimited):
                 raise
-            # The kept files cannot be stored. A spent budget forbids running the job again, and hidden files need only
+            # The kept output cannot be stored. A spent budget forbids running the job again, and hidden files need only
             # a worker with the option for them.
-            if isinstance(error, HiddenFiles) or (error is hold.unfit_files and hold.grant.get("finish_only")):
+            is_unfit = error is hold.unfit_files or error is hold.oversized
+            if isinstance(error, HiddenFiles) or (is_unfit and hold.grant.get("finish_only")):
                 await self._fail(lease, error)
                 return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
@@ -504,9 +510,13 @@ class BaseWorker(ABC, Generic[C]):
             await self._fail(lease, error)
 
     async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+        files = await store_outputs(lease._held, self.client._run, {"result": result})
+        async with keeping_refused(lease._held, self.client._run, {"result": result}):
+            await self._send_result(claim, lease, result, files)
+
+    async def _send_result(self, claim: ChainedClaim, lease: AsyncLease, result: Any, files: Object) -> None:
         """Keep trying while the lease lives, because giving up would throw finished work away."""
         key, failures = None, 0
-        files = await store_outputs(lease._held, self.client._run, {"result": result})
         while True:
             if key is None:  # A repeat under the same idempotency key must keep its body.
                 # While large transfers wait for their turn, the completion claims no next item. With a claim, it would

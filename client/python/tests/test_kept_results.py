@@ -1,0 +1,51 @@
+"""A result that the board refuses for its size stays on this machine, and its job is not paid for again."""
+
+import tempfile
+
+import pytest
+
+import raftboard
+
+
+@pytest.fixture(autouse=True)
+def own_temp(monkeypatch, tmp_path):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+
+
+@pytest.mark.parametrize("how", ["returns", "completes", "batch"])
+@pytest.mark.parametrize(
+    ("tight", "roomy"),
+    [("max_value_bytes=1024", "max_value_bytes=1MiB"), ("max_board_bytes=65536", "max_board_bytes=10MiB")],
+)
+def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_path, how, tight, roomy):
+    def job(lease):
+        runs.append(lease.key)
+        return lease.complete(result) if how == "completes" else result
+
+    def work():
+        if how == "batch":
+            return board.work_batch("claims/*", lambda leases: [job(*leases)], size=2, until_empty=True)
+        return board.work("claims/*", job, until_empty=True, retry_after=0)
+
+    runs, result = [], "x" * 100_000
+    board.post("claims/a", 1)
+    configure(tight)
+    with pytest.raises(raftboard.Error) as refused:
+        work()
+    configure(roomy)
+    if isinstance(refused.value, raftboard.Stuck):
+        board.retry("claims/a")
+    work()
+    (row,) = board.results("claims/*")
+    assert (row.result == result, runs) == (True, ["claims/a"])
+    assert not list(tmp_path.glob("raftboard-kept-*/*"))
+
+
+def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure):
+    configure("max_value_bytes=1024")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda _: "x" * 2000, until_empty=True)
+    board.retry("claims/a")
+    board.work("claims/*", lambda _: "short", until_empty=True)
+    assert [row.result for row in board.results("claims/*")] == ["short"]
