@@ -110,7 +110,7 @@ func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
 			t.Errorf("Work returned %v", err)
 		}
 		b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard retry jobs/1001 -b jobs")
-		b.wantParked("jobs/20000000", "20000000 bytes", "return a reference")
+		b.wantParked("jobs/20000000", "20000000 bytes", "attach it as a file")
 		b.wantParked("jobs/hopeless", "no size")
 	})
 }

@@ -24,7 +24,9 @@ lint)
   ;;
 test)
   python_tools
-  run_tests "${@:2}"
+  work=$(mktemp -d) # workers keep refused results there
+  trap 'rm -rf "$work"' EXIT
+  (TMPDIR=$work run_tests "${@:2}")
   ;;
 windows)
   work=$(mktemp -d)

@@ -57,7 +57,8 @@ fix)
   ;;
 test)
   prepare
-  timeout 600 node --test --test-concurrency=2 --test-reporter=spec --test-name-pattern="${2:-.}" ./*.test.js
+  mkdir "$work/tmp" # workers keep refused results there
+  TMPDIR=$work/tmp timeout 600 node --test --test-concurrency=2 --test-reporter=spec --test-name-pattern="${2:-.}" ./*.test.js
   ;;
 pack)
   target=$(cd "$caller" && mkdir -p "${2:?give the directory for the tarball}" && realpath "$2")

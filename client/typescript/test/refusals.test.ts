@@ -1,6 +1,6 @@
 // Calls that would store the wrong thing, or publish a secret. Each is refused, and leaves the board as it was.
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { describe, test } from "node:test";
 import { type Answer, connect, type Job } from "raftboard";

@@ -230,6 +230,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     const step = (job: Job) => job.step("s", large);
     const options = { ...quickly, maxAttempts: 1, ttlMs: 10_000, signal: AbortSignal.timeout(30_000) };
     for (const job of [step, large]) await assert.rejects(board.work("claims/*", job, options), { code: "limit_board_bytes" });
+    await command("edit", "claims/a", "--value", "2"); // The kept result is then outdated, so the next job runs.
     const stop = new AbortController();
     const working = board.work("claims/*", (job) => step(job).finally(() => stop.abort()), { maxAttempts: 1, signal: stop.signal });
     await Promise.race([working, until(() => /waits for room/.test(warnings.join()))]);

@@ -136,6 +136,7 @@ class Workspace:
     def _keep(self, outputs: Path, place: KeptOutput, completion: Object, problem: str) -> None:
         try:
             place.keep(outputs, completion)
-            log.warning("the output of %s %s, and is kept in %s", self._key, problem, place.shown if completion else place.files)
+            where = place.shown if completion else place.files
+            log.warning("the output of %s %s, and is kept in %s", self._key, problem, where)
         except OSError as error:
             log.warning("the output of %s %s, and could not be kept: %s", self._key, problem, error)
