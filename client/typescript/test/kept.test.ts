@@ -20,7 +20,7 @@ async function paidJob(size: number, options = {}) {
     return "x".repeat(size);
   };
   const set = (setting: string) => fresh.command("board", "settings", setting);
-  const retry = (key: string, more = {}) => board.request("POST", "items/retry", { body: { key, ...more } });
+  const retry = (key: string, more = {}) => board.request("POST", "items/retry", { body: { key, status: "parked", ...more } });
   const stored = async () => {
     const row = (await resultsOf(board)).find((row) => row.key === "claims/a");
     return [String(row?.result).length, row?.attachments?.length, paid.runs];
