@@ -2,7 +2,6 @@ package userfile
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -119,13 +118,6 @@ func (v Value) Check(data []byte) error {
 // proseHint is a constant: the advice for a value that is plain text.
 var proseHint = hint.Local.Choose(`write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`,
 	"send plain text with --text, which also helps where cmd and PowerShell 5.1 remove the quotes of a JSON string")
-
-// RefusesValue tells whether an error refuses the value of a write, and whether --text is the cure.
-func RefusesValue(err error) (invalid, prose bool) {
-	refused, is := errors.AsType[*exitcode.Refused](err)
-	invalid = is && refused.Result.Field == "value"
-	return invalid, invalid && refused.Result.Hint == proseHint
-}
 
 // QuotesHint is a constant: the advice for JSON that was typed into a shell without quotes around it.
 var QuotesHint = hint.Local.Reword(`names and strings need double quotes; if your shell removed the quotes, put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`)
