@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftboard import Item, _idling, _worker
+from raftboard import Error, Item, _idling, _worker
 
 
 def test_a_worker_says_once_whose_item_it_waits_for(board, bob, caplog, monkeypatch):
@@ -47,9 +47,8 @@ def test_results_say_which_items_they_leave_out(board, caplog):
     assert len(list(board.results("claims/0"))) == 1
     assert len(list(board.results("claims/*", unfinished=True))) == 4
     assert not caplog.text
-    assert next(board.results("claims/*")).result == 1
-    (warning,) = caplog.messages
-    assert "(2 ready, 1 parked)" in warning and "unfinished=True" in warning
+    with pytest.raises(Error, match=r"2 ready, 1 parked.*unfinished=True"):
+        next(board.results("claims/*"))
 
 
 @pytest.mark.parametrize("pattern", ["claims/deep", "claims/de*"])

@@ -349,7 +349,7 @@ export class Attempt {
     };
     const whole = withOutputDir(members, () => this.#makeOutputDir());
     const onHandle = () => (this.#steps.mustRead = true); // With the lease, other code can store steps too.
-    return guidedJob(whole, session, (message) => this.#steps.complain(message), onHandle);
+    return guidedJob(whole, (message) => this.#steps.complain(message), onHandle);
   }
 
   /** Ends an attempt that has no result. */

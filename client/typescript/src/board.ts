@@ -17,7 +17,6 @@ import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
 import { refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
-import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
 import { postList } from "./post-list.js";
 import { readResults } from "./queue.js";
@@ -25,6 +24,7 @@ import { awaitResult, deadlineAfter } from "./result.js";
 import { type Call, randomName, Session } from "./session.js";
 import { backoff, pause } from "./time.js";
 import type * as api from "./types.js";
+import { warnOfUnknownWords } from "./unknown-members.js";
 import { uploadPaths } from "./uploads.js";
 import { postedKeys } from "./wait-request.js";
 import type { Waits } from "./waits.js";
@@ -76,7 +76,6 @@ export class Board {
   #ownAgent: string | undefined;
 
   static {
-    refuseOtherWords(Board.prototype);
     warnOfUnknownWords(Board.prototype, (board, subject, message) => {
       if (#session in board) board.#session.warnSeldom(subject, message);
     });

@@ -2,7 +2,6 @@
 // undefined or "[object Object]", and it would store a wrong result.
 import { inspect } from "node:util";
 import { ARRAY_METHODS, refusing, withHidden } from "./listing.js";
-import type { Session } from "./session.js";
 import type { Entry, Hits, Job } from "./types.js";
 
 /**
@@ -17,7 +16,7 @@ const ABSENT_MEMBERS = new Set(
 const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
 /** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
-export function guidedJob(job: Job<never>, _: Session, complain: (message: string) => never, onHandle: () => void): Job<never> {
+export function guidedJob(job: Job<never>, complain: (message: string) => never, onHandle: () => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
     if (name === "lease" || name === "grant") onHandle();
     if (name in job) return Reflect.get(job, name);

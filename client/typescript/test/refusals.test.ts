@@ -82,7 +82,8 @@ describe("a write", { concurrency: 4, timeout: 120_000 }, () => {
       timeoutMs: () => connect({ ...options, timeout: 1 } as object),
       untilEmpty: async () => board.work("claims/*", () => 1, { until_empty: true, signal: AbortSignal.abort() } as object),
     };
-    for (const [option, call] of Object.entries(calls)) await assert.rejects(call, RegExp(`nothing was done.*write ${option}`));
+    for (const [option, call] of Object.entries(calls))
+      await assert.rejects(call, RegExp(`nothing was done.*(write|it takes) .*${option}`));
     assert.deepEqual(await board.keys(), []);
   });
 

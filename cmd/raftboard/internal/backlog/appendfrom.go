@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -160,17 +161,21 @@ func (l *load) report(skipped []render.Object) error {
 	if !l.flags.post.DryRun {
 		return l.console.Out.Print(render.View{Text: "appended " + text, Names: l.keys, Object: summary})
 	}
-	out := l.newRowStream("SOURCE", "KEY", "VALUE")
-	err := out.begin(summary, "entries")
+	out := spool.NewRows(l.console.Out, "entries", l.console.NoteNoDisk, "SOURCE", "KEY", "VALUE")
+	defer out.Close()
+	var err error
 	for i := 0; i < l.file.Len() && err == nil; i++ {
 		var row *boardpb.Append
 		if row, err = l.row(i); err == nil && !l.onBoard[i] {
 			object := render.Obj("source", row.Source, "key", row.Key, "value", render.Raw(row.Value))
 			rowName := row.Key
-			err = out.add(object, rowName, row.Source, row.Key, string(row.Value))
+			err = out.Add(object, rowName, row.Source, row.Key, string(row.Value))
 		}
 	}
-	if err = cmp.Or(err, out.end()); err == nil {
+	if err == nil {
+		err = out.End(append(summary, render.Field{Name: "entries"}))
+	}
+	if err == nil {
 		l.console.Warn("dry run: would append %s", text)
 	}
 	return err

@@ -309,11 +309,7 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
 	}
 	var once sync.Once
-	f.read.NoDisk = func(cause error) {
-		once.Do(func() {
-			a.console.Warn("note: the rows stay in memory (%v); set %s to a folder with room for them", cause, spool.DirVariable())
-		})
-	}
+	f.read.NoDisk = func(cause error) { once.Do(func() { a.console.NoteNoDisk(cause) }) }
 	// The first Ctrl-C must stop the read. A second one would end the process, and leave the temporary copy of a workbook behind.
 	f.read.Stopped = ctx.Err
 	if f.isFolder {
@@ -388,12 +384,11 @@ func (a *app) printBacklog(list *postList) error {
 	if list.files != nil {
 		columns = slices.Insert(columns, len(columns)-1, "FILES")
 	}
-	out := a.newRowStream(columns...)
+	out := spool.NewRows(a.console.Out, "items", a.console.NoteNoDisk, columns...)
+	defer out.Close()
 	summary := render.Obj("dry_run", true, "rows", list.Len()+list.Done.Len())
 	summary.AddSet("done", uint64(list.Done.Len()))
-	if err := out.begin(summary, "items"); err != nil {
-		return err
-	}
+	summary.Add("items", nil)
 	for i, item := range list.all() {
 		priority := uint64(5)
 		if item.Priority != nil {
@@ -415,14 +410,14 @@ func (a *app) printBacklog(list *postList) error {
 			o.AddSet("attach", paths)
 			cells = append(cells, strings.Join(paths, ", "))
 		}
-		if err := out.add(o, item.Key, append(cells, string(item.Value))...); err != nil {
+		if err := out.Add(o, item.Key, append(cells, string(item.Value))...); err != nil {
 			return err
 		}
 	}
 	if list.err != nil {
 		return list.err
 	}
-	if err := out.end(); err != nil {
+	if err := out.End(summary); err != nil {
 		return err
 	}
 	if done := list.Done.Len(); done > 0 {

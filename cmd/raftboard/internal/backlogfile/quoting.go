@@ -86,7 +86,11 @@ func (e *quoteEvidence) linesAreRows(written string) bool {
 	if isSpanningCSV && (e.columns == 1 || strings.Contains(written, delimiter+" ")) {
 		return false
 	}
-	for line := range strings.SplitSeq(written, "\n") {
+	lines := strings.Split(written, "\n")
+	if e.delimiter == '\t' { // a cell seldom has tabs, so the two lines with its quotes are evidence enough
+		lines = []string{lines[0], lines[len(lines)-1]}
+	}
+	for _, line := range lines {
 		cells, filled := 1+strings.Count(line, delimiter), 1+strings.Count(strings.TrimRight(line, delimiter), delimiter)
 		if !isBlank(line) && (cells < e.columns || filled > e.columns) {
 			return false

@@ -247,6 +247,7 @@ func badFiles() []example {
 		{text: strings.Repeat("a,b\n", 20) + "c\n", key: "c/{@row}", want: "line 1: the input could be a table"},
 		{text: "id\tt\n1\t\"Hello\n2\tb\t\n3\tsaid \"\"no\"\" then\"\n", want: "line 2: the file is ambiguous: a quote opens"},
 		{text: "id\tt\n1\t\"To \"\"be\"\"\"\n2\t5\" disk\n", want: "line 2: the file is ambiguous: a cell is in quotes, but line 3"},
+		{text: "id\tt\n1\t\"so long\n\n2\tb\textra\n3\tpipe 2\"\n", want: "line 2: the file is ambiguous: a quote opens"},
 		{text: "images/cat.jpg,cat\nimages/dog.jpg,dog\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has an address"},
 		{text: "ann,open\nbob,done\ncy,open\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has the same cell as line 3"},
 		{text: "| id |\n|--|\n| a |\n\n| k |\n|--|\n", want: "line 6: a second Markdown table"},
