@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -23,7 +25,7 @@ func (a *app) answerCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-]", Short: "Answer what a job has asked you, or list the open questions",
 		Long: `A job asks by posting an item with --ask NAME, and waiting for it. Only that name can answer. The answer
 becomes the item's result, and the job learns who gave it. You can answer any item --for you in the same way.
-VALUE is JSON or plain text.
+VALUE is JSON or plain text. A number such as 3.10, which would be read back as 3.1, needs --text.
 Without --text, yes and no become true and false, as the dashboard's buttons do.
 If that job has ended, or is parked or past its timeout, a warning says so.
 
@@ -80,6 +82,10 @@ func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 			return []byte("true"), nil
 		case "no", "n", "false":
 			return []byte("false"), nil
+		}
+		// A number that readers would get with other characters may be a version or a hash. Quotes are typed on purpose.
+		if _, err := (job.Form{}).Result(raw); errors.Is(err, job.ErrUnclear) && raw[0] != '"' {
+			return nil, exitcode.Usagef("add --text, or write the number in its shortest form, such as 10.5", "%s %v", raw, job.ErrUnclear)
 		}
 		if len(raw) == 0 || json.Valid(raw) || bytes.ContainsAny(raw[:1], `{["`) {
 			return raw, userfile.Value{Field: value.Field, Argument: literal, TextFlag: true}.Check(raw)
