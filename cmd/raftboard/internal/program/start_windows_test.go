@@ -2,6 +2,7 @@ package program
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -72,7 +73,7 @@ func TestWhatABatchFileWouldChangeIsRefused(t *testing.T) {
 	for _, arg := range append([]string{"hello!"}, unfit...) {
 		_, notFound := Find(tool, arg)
 		notRun := Starter{}.Run(t.Context(), Command(tool, arg))
-		if !IsAboutArguments(notFound) || !IsAboutArguments(notRun) {
+		if !errors.Is(notFound, errBatch) || !errors.Is(notRun, errBatch) {
 			t.Errorf("%.20q: Find says %v, and Run says %v", arg, notFound, notRun)
 		}
 	}
