@@ -23,8 +23,8 @@ type KeepOptions struct {
 	TransferOptions
 	// Kind separates programs that work on the same items, but cannot use each other's results.
 	Kind string
-	// Command, if set, is the job's command line. If a result that the same command has made still cannot be stored, its item is parked
-	// again. Otherwise the job may have been corrected, so it runs again.
+	// Command, if set, is the job's command line. A result that was refused is stored only for the command that has made it, because
+	// another one may be its correction. If that result still cannot be stored, its item is parked again, and the job does not run.
 	Command string
 	// Settle, if set, makes the result of a kept output, such as one with a Draft. It may add files to dir. Its error must be
 	// Permanent if it is about the output.
@@ -152,6 +152,10 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	place := l.keptAt(opts)
 	out, found := place.Read()
 	if !found || out.Task != l.taskHash() || !l.continues(out.Generation) {
+		return done, false, nil
+	}
+	if wasRefused := out.Draft != nil || out.TooLarge; wasRefused && out.Command != kept.Hash(opts.Command) {
+		l.logCause(errors.New("the job runs again, because its kept output is from another command line"))
 		return done, false, nil
 	}
 	out.Generation = l.Generation()

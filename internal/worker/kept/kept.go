@@ -59,7 +59,7 @@ func (e *Error) Unwrap() error { return e.Cause }
 var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
 
 // ErrNotRunAgain begins the reason for parking an item whose kept output still makes no result that the board takes.
-var ErrNotRunAgain = errors.New("the job did not run again, as it would after retry --note")
+var ErrNotRunAgain = errors.New("the job did not run again (if you have corrected it, use retry --note TEXT)")
 
 // Root is the folder of all outputs.
 func Root() string { return filepath.Join(os.TempDir(), fmt.Sprint("raftboard-kept-", os.Getuid())) }

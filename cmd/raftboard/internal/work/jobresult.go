@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/worker/attachfile"
 )
@@ -89,10 +90,10 @@ func (f jobFiles) unfit(cause error) error {
 		with = "--text or --json"
 	case errors.Is(cause, job.ErrNotJSON):
 		with = "--text"
-	case f.inBatch:
-		with += " in place of --batch"
+	case f.inBatch: // without --batch, the command would misread the other items
+		with = hint.Quote(f.lease.Key()) + " " + with + ", without --batch"
 	}
-	return client.Permanent(fmt.Errorf("%w; to store it, start work there with %s, and retry the item", cause, with))
+	return client.Permanent(fmt.Errorf("%w; to store it, retry the item, and run the same command there under work %s", cause, with))
 }
 
 // writeNew refuses to replace a file that the job has made.
