@@ -111,6 +111,14 @@ func (p Place) Keep(dir string, out Output) error {
 	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
 }
 
+// KeepIfRoom is Keep for a caller that cannot stop its worker once the folder is full.
+func (p Place) KeepIfRoom(dir string, out Output) error {
+	if Sweep() {
+		return fmt.Errorf("%s is full, so remove what you do not need there", Root())
+	}
+	return p.Keep(dir, out)
+}
+
 const draftFile = "stdout"
 
 // take empties the place, and moves dir into it.

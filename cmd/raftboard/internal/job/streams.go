@@ -36,11 +36,11 @@ func inputOf(value []byte) []byte {
 	return []byte(strings.TrimSuffix(text, "\n") + "\n")
 }
 
-// longestOutput is where a command is taken for one that never stops printing. It is far above the largest value, so that an output
+// LongestOutput is where a command is taken for one that never stops printing. It is far above the largest value, so that an output
 // which is only too large can be kept.
-const longestOutput = 16 << 20
+const LongestOutput = 16 << 20
 
-// output collects a standard output up to longestOutput.
+// output collects a standard output up to LongestOutput.
 type output struct {
 	data     []byte
 	tooLarge bool
@@ -52,7 +52,7 @@ func (o *output) Write(p []byte) (int, error) {
 	if o.log != nil {
 		_, _ = o.log.Write(p) // a command must not fail because of its log
 	}
-	o.tooLarge = o.tooLarge || len(o.data)+len(p) > longestOutput
+	o.tooLarge = o.tooLarge || len(o.data)+len(p) > LongestOutput
 	if o.tooLarge {
 		o.overflow(ErrTooLarge)
 	} else {

@@ -194,14 +194,14 @@ func adviseOnHidden(err error, advice string) {
 	}
 }
 
-// keepUnstored saves the attempt's files on this machine for a person, and says where. No later attempt takes them for its output.
-// dir is "" if that has failed. Files that were kept under the same label are replaced.
-func (f jobFiles) keepUnstored(label string) (where, dir string) {
+// keepUnstored saves the attempt's files on this machine for a person, and says where. result, if not nil, is saved beside them. No later
+// attempt takes them for its output. dir is "" if that has failed. Files that were kept under the same label are replaced.
+func (f jobFiles) keepUnstored(label string, result []byte) (where, dir string) {
 	place := kept.PlaceOf(label, f.lease.Loop().Board().Name(), f.lease.Loop().Board().Incarnation(), f.lease.Key())
-	if err := place.Keep(f.out, kept.Output{Key: f.lease.Key()}); err != nil {
+	if err := place.KeepIfRoom(f.out, kept.Output{Key: f.lease.Key(), Draft: result}); err != nil {
 		return fmt.Sprintf("they could not be kept on this machine either: %v", err), ""
 	}
-	return fmt.Sprintf("they are kept on %s in %s", client.ThisProcess().Host, place.Files()), place.Files()
+	return fmt.Sprintf("they are kept on %s in %s", client.ThisProcess().Host, place.Shown()), place.Files()
 }
 
 const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for logs --download"
@@ -215,7 +215,7 @@ func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	case f.keepFailed:
 		if err := f.lease.UploadFailed(ctx, f.out, client.TransferOptions{Hidden: f.hidden}); err != nil {
 			adviseOnHidden(err, "give work or run --hidden skip or include")
-			where, _ := f.keepUnstored("failed")
+			where, _ := f.keepUnstored("failed", nil)
 			f.warn("the files of the failed attempt at %s could not be stored: %v; %s", f.lease.Key(), err, where)
 		}
 	// The attempt has already ended on the board, so it is too late to add the note to the reason of the failure.
@@ -296,7 +296,7 @@ func (f jobFiles) isUnchanged(attached *boardpb.Attachment) bool {
 
 // keepLate keeps files that came too late for the item's result, which never changes. So they can only be stored under another key.
 func (f jobFiles) keepLate(problem string) {
-	where, dir := f.keepUnstored(fmt.Sprint("late in generation ", f.lease.Generation()))
+	where, dir := f.keepUnstored(fmt.Sprint("late in generation ", f.lease.Generation()), nil)
 	if dir != "" {
 		where += fmt.Sprintf("; to store them, run there: raftboard set NEW_KEY -b %s --attach %s", f.lease.Loop().Board().Name(), hint.Quote(dir))
 	}

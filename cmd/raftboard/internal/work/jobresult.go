@@ -111,9 +111,11 @@ func writeNew(path string, data []byte) error {
 
 // storePrinted is store for a command whose standard output becomes its result.
 func (f jobFiles) storePrinted(ctx context.Context, done client.Done, ending error) (client.Done, error) {
-	if ending == nil {
+	// The output of a command that has ended its attempt itself is ignored. Finding that out costs a read, so it is done only
+	// where the output would leave a trace.
+	isIgnored := f.output.asFile != "" && endedItself(ctx, f.lease)
+	if ending == nil && !isIgnored {
 		var unfit error
-		// The output of a command that has ended its attempt itself is ignored.
 		if done, unfit = f.settle(ctx, done, f.out); unfit != nil && !endedItself(ctx, f.lease) {
 			return done, f.keep(done, unfit)
 		}

@@ -323,7 +323,7 @@ func (a *app) finishWell(ctx context.Context, f *runFlags, files jobFiles) (err 
 	if f.result != "" {
 		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
 		if done.Result, err = v.Read(a.console.In, nil); err != nil {
-			return a.finishWith(f, lease, done, nil, err)
+			return a.finishWith(f, lease, done, a.failureOfUnread(f, files, err), err)
 		}
 	}
 	const failed = false
@@ -373,9 +373,6 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
 	}
-	if unread != nil {
-		failure = failureOfUnread(unread, nextstep.AfterLargeResult(a.g.Board, lease.Key(), ""))
-	}
 	var pause time.Duration
 	// Delay a failed item, because otherwise the next "run --next" would get the same item at once.
 	if f.next != "" {
@@ -404,16 +401,25 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	return err
 }
 
-// failureOfUnread returns the failure to record when reading the file of --result gave the error unread. advice says what to
-// do about a result that is too large.
-func failureOfUnread(unread error, advice string) error {
-	if tooLarge(unread) {
-		return client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
+// failureOfUnread returns the failure to record when reading the file of --result gave the error unread. If no board takes that
+// result, it is kept with the command's files, because the command of the next item would overwrite it.
+func (a *app) failureOfUnread(f *runFlags, files jobFiles, unread error) error {
+	var problem string
+	switch {
+	case tooLarge(unread):
+		problem = fmt.Sprintf("the result is too large to be sent (%s)", nextstep.AfterLargeResult(a.g.Board, files.lease.Key(), ""))
+	case refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING):
+		problem = "the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"
+	default:
+		return failkind.Check(errors.New("the result could not be read"))
 	}
-	if refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
-		return client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
+	var result []byte
+	// A pipe cannot be read again. A file that is too large to be copied, or unreadable, still lies where the command has written it.
+	if info, err := os.Stat(f.result); err == nil && info.Mode().IsRegular() && info.Size() <= job.LongestOutput {
+		result, _ = os.ReadFile(f.result)
 	}
-	return failkind.Check(errors.New("the result could not be read"))
+	where, _ := files.keepUnstored("unread", result)
+	return client.Permanent(fmt.Errorf("the command's outputs are not stored, and %s: %s", where, problem))
 }
 
 // leaseWasOver explains a lease that was over before run could end it: either it was lost, or the command ended it itself.
