@@ -66,7 +66,8 @@ func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error
 	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
 		After: l.record(context.WithoutCancel(l.Context())).GetAfter(), Command: kept.Hash(opts.Command)}
 	if refused := resultOf(cause); refused.GetCode() == boardpb.Code_CODE_TOO_LARGE {
-		out.TooLarge = done.Draft == nil && refused.GetGot() == uint64(len(done.Result))
+		isAboutResult := len(done.Result) > 0 && refused.GetGot() == uint64(len(done.Result)) // the refusal of a file may name no size
+		out.TooLarge = done.Draft == nil && isAboutResult
 	}
 	out = withDone(out, done)
 	if unkept := place.Keep(dir, out); unkept != nil {
