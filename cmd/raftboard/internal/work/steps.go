@@ -42,7 +42,8 @@ no files, so one that changes $RAFTBOARD_OUT or the tree of work --git runs in e
 Report its cost from inside CMD with progress --add, so that the two are stored together.
 
 If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
-parks the item, because every attempt would pay for it in vain.
+parks the item, and stays on this machine. If a higher limit lets it in, a retry stores it without
+running CMD again.
 
 Give each step its own name. Steps of one name that run side by side are not stored. A later one
 parks the item, because it would print the first one's output.
@@ -117,16 +118,23 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	if err != nil {
 		return err
 	}
-	var output []byte
-	ran := false // stays false if the board already has the step's output
+	var printed, output []byte // output is the JSON that is made of what the command has printed
+	ran := false               // stays false if the board or this machine already has the step's output
+	keptOutput, wasKept := keptStepOf(loop, held, name, argv), false
 	// If the command runs, the function below replaces these two with the real clean-ups.
 	stopNotice := func() bool { return false }
 	dropPending := func() {}
 	ctx = steps.WithAttempt(ctx, attempt)
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
+		if output, wasKept, err = keptOutput.find(ctx); err != nil {
+			return nil, err
+		} else if output != nil {
+			a.console.Warn("the step %s did not run again, because this machine had kept its output", name)
+			return output, nil
+		}
 		before := filesOfJob()
 		ran = true
-		if output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
+		if printed, output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
 			return nil, errChangedFiles
 		}
 		// Save a copy of the output, which the worker stores if an outage makes it stop the job. An error here is ignored:
@@ -145,13 +153,21 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		dropPending()
 	}
 	stopNotice()
+	// A kept output that a hook rejects must go too, or the command would never run again.
+	if isSettled := err == nil || errors.Is(err, client.ErrForbidden); wasKept && isSettled {
+		keptOutput.drop(ctx)
+	}
 	if errors.Is(err, errChangedFiles) {
 		a.console.Warn("the step %s %v", name, err)
 		value, err = output, nil
 	}
 	isUnfit := errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput) || errors.Is(err, job.ErrCutShort)
 	if ran && isUnfit {
-		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true, Reason: a.g.Mask(err.Error())}
+		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true}
+		if printed != nil {
+			park.KeepsOutput, err = keptOutput.keep(ctx, printed, output, err)
+		}
+		park.Reason = a.g.Mask(err.Error())
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: errors.Join(err, notParked).Error()}
 	} else if errors.Is(err, steps.ErrRepeated) {
@@ -190,11 +206,11 @@ func filesOfJob() []job.File {
 	return slices.DeleteFunc(files, func(f job.File) bool { return inCache.MatchString(f.Name) })
 }
 
-// outputOfStep runs a step's command, and returns its output as the JSON to store. It leaves stopping the command to
-// the worker, which signals all processes of its job.
-func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
+// outputOfStep runs a step's command, and returns its output as the JSON to store. printed is that output as it came, if the command
+// has succeeded. It leaves stopping the command to the worker, which signals all processes of its job.
+func (a *app) outputOfStep(ctx context.Context, name string, argv []string) (printed, value []byte, _ error) {
 	if _, err := program.Find(argv...); err != nil {
-		return nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err))}
+		return nil, nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err))}
 	}
 	starter := program.NewStarter()
 	defer starter.Close()
@@ -207,33 +223,35 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
 	exit, failed := errors.AsType[*job.ExitError](err)
 	switch {
-	case len(out) > state.MaxValueBytes:
-		return nil, fmt.Errorf("the output of the step %q is too large, at over 1 MiB; %w", name, errUnfitOutput)
+	case len(out) > job.LongestOutput:
+		return nil, nil, fmt.Errorf("the output of the step %q is too large, at over %d MiB; %w", name, job.LongestOutput>>20, errUnfitOutput)
 	case failed:
 		_, _ = a.console.Stdout.Write(out) // the output may say why the command failed
-		return nil, &exitcode.Silent{Status: exit.Status}
+		return nil, nil, &exitcode.Silent{Status: exit.Status}
 	// Either the step was stopped, in which case even a command that exits with 0 may be half done, or the command could not
 	// be run.
 	case ctx.Err() != nil, err != nil && !errors.Is(err, exec.ErrWaitDelay):
-		return nil, cmp.Or(ctx.Err(), err)
+		return nil, nil, cmp.Or(ctx.Err(), err)
 	case err != nil:
-		return nil, fmt.Errorf("the step %q is not stored: %w", name, job.ErrCutShort)
+		return nil, nil, fmt.Errorf("the step %q is not stored: %w", name, job.ErrCutShort)
+	case len(out) > state.MaxValueBytes:
+		return out, nil, fmt.Errorf("the output of the step %q is too large, at over 1 MiB; %w", name, errUnfitOutput)
 	case !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0:
-		return nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
+		return out, nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
 	}
-	value := jsonform.AppendString(nil, string(out))
+	value = jsonform.AppendString(nil, string(out))
 	if hadInput && !a.hasInputLeft() {
 		value = append(value, usedInputMark...)
 	}
-	return value, nil
+	return out, value, nil
 }
 
-// stepOutput collects a step's output. Once that is larger than any board accepts, Write fails, which closes the pipe.
+// stepOutput collects a step's output. Once that is too large to be kept, Write fails, which closes the pipe.
 type stepOutput []byte
 
 func (o *stepOutput) Write(p []byte) (int, error) {
 	*o = append(*o, p...)
-	if len(*o) > state.MaxValueBytes {
+	if len(*o) > job.LongestOutput {
 		return 0, errUnfitOutput
 	}
 	return len(p), nil
@@ -263,6 +281,7 @@ raftboard steps claims/half`,
 			}
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
 			rows := asOneRow(all.Steps, "__langgraph__/", "(checkpoints of LangGraph)")
+			rows = asOneRow(rows, keptStepPrefix, "(notes of kept output)")
 			for _, row := range asOneRow(rows, posts.StepPrefix, "(keys of posted items)") {
 				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
 			}
