@@ -59,7 +59,7 @@ func (e *Error) Unwrap() error { return e.Cause }
 var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
 
 // ErrNotRunAgain begins the reason for parking an item whose kept output still makes no result that the board takes.
-var ErrNotRunAgain = errors.New("the job did not run again, as it would after retry --note")
+var ErrNotRunAgain = errors.New("the job did not run again (if you have corrected it, use retry --note TEXT)")
 
 // Root is the folder of all outputs.
 func Root() string { return filepath.Join(os.TempDir(), fmt.Sprint("raftboard-kept-", os.Getuid())) }
@@ -109,6 +109,14 @@ func (p Place) Keep(dir string, out Output) error {
 	var bytes int64
 	out.Listing, bytes = p.listing(out)
 	return cmp.Or(os.WriteFile(p.path("bytes"), strconv.AppendInt(nil, bytes, 10), 0o600), p.Write(out))
+}
+
+// KeepIfRoom is Keep for a caller that cannot stop its worker once the folder is full.
+func (p Place) KeepIfRoom(dir string, out Output) error {
+	if Sweep() {
+		return fmt.Errorf("%s is full, so remove what you do not need there", Root())
+	}
+	return p.Keep(dir, out)
 }
 
 const draftFile = "stdout"
