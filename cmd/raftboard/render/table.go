@@ -124,12 +124,18 @@ func (p *paper) text(s string) string {
 	return Or(Safe(s))
 }
 
+// widestColumn is about the width of a large screen. A longer cell is printed whole, but shifts only its own row. Otherwise one large
+// value would pad every other row to its size.
+const widestColumn = 250
+
 func (p *paper) measure(row []Cell) {
 	for len(p.widths) < len(row) {
 		p.widths = append(p.widths, 0)
 	}
 	for i, cell := range row {
-		p.widths[i] = max(p.widths[i], utf8.RuneCountInString(cell.Text))
+		if width := utf8.RuneCountInString(cell.Text); width <= widestColumn {
+			p.widths[i] = max(p.widths[i], width)
+		}
 	}
 }
 
@@ -139,7 +145,7 @@ func (p *paper) line(b *strings.Builder, row []Cell) {
 		if i == len(row)-1 {
 			break // no trailing blanks
 		}
-		b.WriteString(strings.Repeat(" ", p.widths[i]-utf8.RuneCountInString(cell.Text)))
+		b.WriteString(strings.Repeat(" ", max(0, p.widths[i]-utf8.RuneCountInString(cell.Text))))
 		b.WriteString(gap)
 	}
 	b.WriteByte('\n')
