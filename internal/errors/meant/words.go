@@ -206,7 +206,7 @@ var Flags = []Flag{
 	{"wait watch", "equals until value eq", "", "this waits for a change, and not for a value; run get in a loop for that"},
 	{"watch", "rev revision", "--from", ""},
 	{"watch", "since", "", "--from takes a rev: " + allChanges},
-	{"list claims", "count", "", "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
+	{"list claims", "count", "", "to count, pipe -o name into wc -l; queue list counts the items of each queue"},
 	{"list search history claims", "n count top max", "--limit", ""},
 	{"post", "queue Q", "--to", ""},
 	{"post", "countdown in", "--delay", ""},

@@ -148,13 +148,18 @@ type flagHelp struct {
 	text  string // with its default and its variable
 }
 
+// valueAndUsage returns the word for a flag's value, which is never one of Go's own types, and the flag's help.
+func valueAndUsage(f *pflag.Flag) (value, usage string) {
+	value, usage = pflag.UnquoteUsage(f)
+	return strings.NewReplacer("stringArray", "string", "uint32", "int", "uint", "int", "number", "int").Replace(value), usage
+}
+
 func describeFlags(fs *pflag.FlagSet) (all []flagHelp) {
 	fs.VisitAll(func(f *pflag.Flag) {
 		if f.Hidden || f.Name == "help" {
 			return
 		}
-		value, text := pflag.UnquoteUsage(f)
-		value = strings.NewReplacer("stringArray", "string", "uint32", "int", "uint", "int", "number", "int").Replace(value)
+		value, text := valueAndUsage(f)
 		usage := strings.TrimSpace("--" + f.Name + " " + value)
 		if f.Shorthand != "" {
 			usage = "-" + f.Shorthand + ", " + usage

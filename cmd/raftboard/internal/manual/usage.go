@@ -147,7 +147,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 }
 
 func purposeOf(f *pflag.Flag) string {
-	value, usage := pflag.UnquoteUsage(f)
+	value, usage := valueAndUsage(f)
 	return strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(value)) + ": " + localText(usage)
 }
 
