@@ -159,6 +159,44 @@ func TestAListingThatTheBoardCutsShortExitsWithFour(t *testing.T) {
 	n.run(0, "", "who --limit 1000")
 }
 
+func TestATraceThatTheBoardCutsShortExitsWithFour(t *testing.T) {
+	t.Parallel()
+	const lookedThrough = 10_000
+	n := newCommandNode(t)
+	n.run(0, "", "append facts/root 1")
+	times(t, lookedThrough/100+1, func(i int) error {
+		var items []*boardpb.Item
+		for j := range 100 {
+			items = append(items, &boardpb.Item{Key: fmt.Sprintf("claims/%d-%d", i, j), Value: []byte("1"), Cites: []string{"facts/root@1"}})
+		}
+		return send(t, n.board, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: items}}})
+	})
+	if out, _ := n.run(exitcode.State, "", "trace facts/root -o name"); strings.Count(out, "\n") != lookedThrough {
+		t.Errorf("printed %d rows", strings.Count(out, "\n"))
+	}
+	n.run(exitcode.State, "", "trace facts/root --after 9990 --limit 50")
+	n.run(0, "", "trace facts/root --limit 50")
+}
+
+func TestAnInboxThatTheBoardCutsShortExitsWithFour(t *testing.T) {
+	t.Parallel()
+	n := newCommandNode(t)
+	loop, _ := n.run(0, "", "loop open --ttl 1h -o name")
+	n.run(0, "", "post claims/a 1")
+	n.run(0, "", "claim --ttl 1h claims/a --loop "+loop)
+	times(t, 201, func(i int) error {
+		n.run(0, "", fmt.Sprint("send claims/a --as ann row", i))
+		return nil
+	})
+	n.run(0, "", "inbox --peek --limit 50 --loop "+loop)
+	n.run(exitcode.State, "", "inbox --peek --limit 500 --loop "+loop)
+	first, _ := n.run(exitcode.State, "", "inbox --loop "+loop)
+	rest, _ := n.run(0, "", "inbox --loop "+loop)
+	if got := countDistinct(`row\d+`, first+rest); got != 201 {
+		t.Errorf("two reads gave %d messages", got)
+	}
+}
+
 type writerFunc func([]byte)
 
 func (f writerFunc) Write(p []byte) (int, error) {

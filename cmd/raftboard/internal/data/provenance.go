@@ -197,7 +197,7 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64, limit uint32) error 
 	}
 	const cause = "more is connected with it than is looked through"
 	advice := a.console.Hint("trace the last rows to go on; {dump -o json} has each entry's citations")
-	if limit == cli.AllRows {
+	if uint32(len(t.GetRows())) < limit {
 		return cli.Incomplete(cause, advice)
 	}
 	a.console.Warn("%s: %s", cause, advice)

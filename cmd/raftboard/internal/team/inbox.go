@@ -135,7 +135,7 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if err != nil {
 		return err
 	}
-	if got.GetMore() > 0 && f.Limit == cli.AllRows { // see readInbox
+	if got.GetMore() > 0 && uint32(len(rows)) < f.Limit { // see readInbox
 		return cli.Incomplete("there are more messages than one read of the held items' inboxes gives", howToGoOn)
 	}
 	if got.GetMore() > 0 {
