@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -20,8 +21,9 @@ func (b *Board) ResultsPage(ctx context.Context, q *wirepb.ResultsQuery, opts Re
 }
 
 // Results yields the items of a pattern with their inputs and results, in the order of their keys. If some of the items are not done,
-// including parked and cancelled ones, it yields only an error that is [ErrPartial]. Call [Board.WaitForQueue] first to wait for them, or
-// use [Board.PartialResults]. The error comes last if an item is retried during the listing. An error ends the sequence.
+// including parked and cancelled ones, it yields only an error that is [ErrPartial]. So it does if the queue is open, or if triggers will
+// post to it when other items are done. Call [Board.WaitForQueue] first to wait for them, or use [Board.PartialResults].
+// The error comes last if an item is retried during the listing. An error ends the sequence.
 func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
 		// The count comes first. Otherwise an item that is completed behind the page being read would be neither listed nor counted.
@@ -46,19 +48,23 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 	}
 }
 
-// countAllDone counts the items of a pattern, and fails unless all are done.
+// countAllDone counts the items of a pattern, and fails unless all are done and no more are to come.
 func (b *Board) countAllDone(ctx context.Context, pattern string, opts ReadOptions) (uint64, error) {
-	queue, _, err := b.Queue(ctx, pattern, opts)
+	queue, _, err := b.QueueWithFeeders(ctx, pattern, 0, opts)
 	if err != nil {
 		return 0, err
 	}
 	c := queue.GetCounts()
 	canRun := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked()
-	if canRun+c.GetParked()+c.GetCancelled() == 0 {
+	lack := triggertext.ToCome(queue)
+	if canRun+c.GetParked()+c.GetCancelled() > 0 {
+		lack = fmt.Sprintf("%d unfinished, %d parked, %d cancelled", canRun, c.GetParked(), c.GetCancelled())
+	}
+	if lack == "" {
 		return c.GetDone(), nil
 	}
 	return 0, &Error{cause: ErrPartial, Result: &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Counts: c,
-		Message: fmt.Sprintf("not all items of %s are done: %d unfinished, %d parked, %d cancelled", pattern, canRun, c.GetParked(), c.GetCancelled()),
+		Message: fmt.Sprintf("not all items of %s are done: %s", pattern, lack),
 		Hint:    "wait with WaitForQueue and retry the parked items, or call PartialResults if the done ones are enough"}}
 }
 

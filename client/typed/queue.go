@@ -81,9 +81,9 @@ type Result[T any] struct {
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }
 
-// Results yields the items of a key or pattern, in the order of their keys. If some are not done, it yields only [client.ErrPartial].
-// To wait for them first, call b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error, after which you
-// may go on.
+// Results yields the items of a key or pattern, in the order of their keys. If some are not done or still to come, it yields only
+// [client.ErrPartial]. To wait for them first, call b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error,
+// after which you may go on.
 func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
 	return decodeResults[T](ctx, b, pattern, b.board.Results(ctx, pattern, client.ReadOptions{}))
 }

@@ -197,6 +197,22 @@ func TestAnInboxThatTheBoardCutsShortExitsWithFour(t *testing.T) {
 	}
 }
 
+func TestGoNoticesThatMoreResultsAreToCome(t *testing.T) {
+	t.Parallel()
+	n := newCommandNode(t)
+	n.run(0, "", "queue open claims/open/*")
+	n.run(0, "", "trigger add grade --event done --on claims/ask/* --post claims/grade/")
+	n.run(0, "", "post claims/ask/1 1")
+	for _, pattern := range []string{"claims/open/*", "claims/grade/*"} {
+		var last error
+		for _, last = range n.board.Results(t.Context(), pattern, client.ReadOptions{}) {
+		}
+		if !errors.Is(last, client.ErrPartial) {
+			t.Errorf("the listing of %s ended with %v", pattern, last)
+		}
+	}
+}
+
 type writerFunc func([]byte)
 
 func (f writerFunc) Write(p []byte) (int, error) {

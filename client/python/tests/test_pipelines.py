@@ -26,15 +26,26 @@ def test_a_wait_includes_the_feeders_that_can_run(board, caplog):
     with board.claim("claims/ask/1"):
         assert not list(board.results(GRADES, wait=5))
     board.pause_queue(ASKS)
-    assert not list(board.results(GRADES, wait=5))
+    assert not list(board.results(GRADES, wait=5, partial=True))
     assert "(1 paused)" in caplog.text
+
+
+def test_results_raise_if_more_items_are_to_come(board):
+    with pytest.raises(raftboard.Error, match=r"wrong_state: .*triggers will post more.*partial=True"):
+        list(board.results(GRADES))
+    board.pause_queue(ASKS)
+    with pytest.raises(raftboard.Error, match=r"wrong_state: .*1 paused"):
+        list(board.results(GRADES, wait=5))
+    board.open_queue("claims/other/*")
+    with pytest.raises(raftboard.Error, match=r"wrong_state: .*the queue is open"):
+        list(board.results("claims/other/*"))
 
 
 def test_an_outdated_item_is_marked_and_withdrawn(board, caplog):
     finish(board, ASKS)
     assert board.retry(ASKS, status="done").outdated == 1
     finish(board, GRADES, lambda lease: lease.input_gaps.outdated_by)
-    (grade,) = board.results(GRADES)
+    (grade,) = board.results(GRADES, partial=True)
     assert grade.result == grade.input_gaps.outdated_by == "claims/ask/1"
     assert caplog.text.count("the input is outdated") == 2
     for _ in range(2):

@@ -391,8 +391,8 @@ export class Board {
   }
 
   /**
-   * Lists the items with their results, by key. If some are not done, it throws the code "wrong_state", unless `partial` leaves them out.
-   * With `waitMs`, which may be Infinity, it first waits until no item can end by itself.
+   * Lists the items with their results, by key. If some are not done or still to come, it throws the code "wrong_state",
+   * unless `partial` leaves them out. With `waitMs`, which may be Infinity, it first waits until no item can end by itself.
    */
   results<Result = unknown, Input = unknown>(
     pattern: string,

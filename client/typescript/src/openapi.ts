@@ -2415,6 +2415,7 @@ export interface Answers {
     feeders?: Feeders;
     next?: string;
     note?: string;
+    owed?: number;
     removed?: number;
     removed_at_most?: number;
     removed_incomplete?: boolean;

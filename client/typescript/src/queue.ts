@@ -17,17 +17,19 @@ export async function countQueue(session: Session, pattern: string, postedBefore
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
 }
 
-/** Counts the items, and throws unless all are done, because the caller would take a part of the results for all of them. */
-async function countAllDone(session: Session, pattern: string, call: Call): Promise<number> {
-  const { counts } = await session.send("GET", "queue", { ...call, query: { pattern } });
-  const leftOut = ["ready", "held", "delayed", "blocked", "parked", "cancelled"].filter((status) => counts[status]);
-  if (!leftOut.length) return counts.done;
-  const message = `not all items of ${pattern} are done: ${leftOut.map((status) => `${counts[status]} ${status}`).join(", ")}`;
+/** Counts the items. It throws unless all are done and no more are to come, because the caller would take a part for the whole. */
+function countAllDone(pattern: string, { counts, open, feeders }: Answer): number {
+  const statuses = ["ready", "held", "delayed", "blocked", "parked", "cancelled"].filter((status) => counts[status]);
+  const lacks = statuses.map((status) => `${counts[status]} ${status}`);
+  if (open) lacks.push("the queue is open");
+  // Feeders that were posted after a wait began are no reason, because a steady flow of work always has some.
+  if (["awaited", "paused", "parked", "stuck"].some((kind) => feeders?.[kind])) lacks.push(feeders.note);
+  if (!lacks.length) return counts.done;
   const hint = "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
-  throw failure("wrong_state", message, hint, { counts });
+  throw failure("wrong_state", `not all items of ${pattern} are done: ${lacks.join(", ")}`, hint, { counts });
 }
 
-async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
+async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<Answer> {
   const deadline = now() + waitMs;
   for (let postedBefore = 0; ; ) {
     const began = now();
@@ -38,7 +40,7 @@ async function awaitEnd(session: Session, pattern: string, waitMs: number, call:
       if (without) session.warn(`${without} of the items of ${pattern} have no result, because they are parked, cancelled or stuck`);
       else if (!counts.done) session.warn(`no item matches ${pattern}, so there is nothing to wait for`);
       if (feeders?.note) session.warn(`${pattern} is not complete: ${feeders.note}`);
-      return;
+      return queue;
     }
     if (now() >= deadline) throw failure("timeout", `${pattern} has ${left || "yet to get its"} unfinished items`, "wait longer", queue);
     postedBefore = feeders?.posted_before ?? postedBefore;
@@ -48,9 +50,10 @@ async function awaitEnd(session: Session, pattern: string, waitMs: number, call:
 
 export async function* readResults<Row>(session: Session, pattern: string, options: Call & { partial?: boolean }): AsyncGenerator<Row> {
   const { waitMs, partial, signal, headers } = options;
-  if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers });
+  const count = () => countQueue(session, pattern, 0, { signal, headers });
   // The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
-  let unlisted = partial ? 0 : await countAllDone(session, pattern, { signal });
+  const ended = waitMs ? await awaitEnd(session, pattern, waitMs, { signal, headers }) : undefined;
+  let unlisted = partial ? 0 : countAllDone(pattern, ended ?? (await count()));
   let after: string | undefined;
   do {
     const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });
@@ -64,5 +67,5 @@ export async function* readResults<Row>(session: Session, pattern: string, optio
     unlisted -= page.results.length;
     after = page.next;
   } while (after);
-  if (unlisted > 0) await countAllDone(session, pattern, { signal }); // An item may have been retried before its page was read.
+  if (unlisted > 0) countAllDone(pattern, await count()); // An item may have been retried before its page was read.
 }

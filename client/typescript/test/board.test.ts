@@ -73,6 +73,18 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     assert.equal(await count(board.results("claims/*", { partial: true })), 1000);
   });
 
+  test("results throws if more items are to come", async () => {
+    const { board } = await freshBoard(node);
+    await board.addTrigger("grade", { on: "claims/ask/*", event: "done", post: "claims/grade/" });
+    await board.post("claims/ask/1", 1);
+    await assert.rejects(board.results("claims/grade/*").next(), { code: "wrong_state", message: /triggers will post more/ });
+    await board.request("POST", "queues", { body: { pattern: "claims/ask/*", paused: true, open: true } });
+    await assert.rejects(board.results("claims/grade/*", { waitMs: 60_000 }).next(), { code: "wrong_state", message: /1 paused/ });
+    await board.request("POST", "queues", { body: { pattern: "claims/other/*", open: true } });
+    await assert.rejects(board.results("claims/other/*").next(), { code: "wrong_state", message: /the queue is open/ });
+    assert.ok((await board.results("claims/other/*", { partial: true }).next()).done);
+  });
+
   test("mutate writes nothing if its function returns what push has returned", async () => {
     const { board } = await freshBoard(node);
     await board.set("draft", ["c", "a"]);

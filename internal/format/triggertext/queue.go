@@ -38,6 +38,19 @@ func Feeders(queue *wirepb.QueueAnswer) string {
 	return fmt.Sprintf("triggers will post more when %s are done (%s)", sources(f), strings.Join(parts, ", "))
 }
 
+// ToCome says why a queue will get items that its counts lack: it is open, or triggers will post to it. Feeders that were posted
+// after a wait began are no reason by themselves, because a steady flow of work always has some.
+func ToCome(queue *wirepb.QueueAnswer) string {
+	f := queue.GetFeeders()
+	switch {
+	case queue.GetOpen():
+		return "the queue is open, so more items are coming"
+	case f.GetAwaited()+f.GetPaused()+f.GetParked()+f.GetStuck() > 0:
+		return Feeders(queue)
+	}
+	return ""
+}
+
 func sources(f *wirepb.Feeders) string {
 	switch {
 	case len(f.Patterns) == 0:

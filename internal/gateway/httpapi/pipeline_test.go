@@ -13,6 +13,7 @@ func TestAWaitForResultsIncludesTheFeeders(t *testing.T) {
 		c.call(200, "POST /items", `{"key":"claims/grade-x","value":1}`)
 		c.call(200, c.call(200, "POST /claims", `{"key":"claims/grade-x"}`).leaseRoute("complete"), `{}`)
 		c.call(200, "POST /claims", `{"key":"claims/a","max_attempts":1,"time_limit_ms":40000}`)
-		c.call(200, wait+"60000", "").want(`{"all_done":true,"feeders":{"awaited":0,"parked":1}}`)
+		c.call(200, wait+"60000", "").want(`{"all_done":false,"feeders":{"awaited":0,"parked":1}}`)
+		c.call(200, "GET /results?pattern=claims/grade-*", "").want(`{"all_done":false,"feeders":{"parked":1},"note":"~triggers will post more"}`)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/triggertext"
 	"raftboard/internal/keys/subkey"
 	wirepb "raftboard/transport/pb"
 )
@@ -38,7 +39,7 @@ func queueRoutes() group {
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results; all_done on the first page says whether all are",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
-				" all_done?:bool counts?:Counts feeders?:Feeders note?"},
+				" all_done?:bool counts?:Counts owed?:int feeders?:Feeders note?"},
 		{method: "GET", path: onBoard + "/results/{key...}", id: "getResult", summary: "Wait for the result of one item",
 			handler: handle(getResult), answer: "...ItemResult warnings?:[string]"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
@@ -228,16 +229,25 @@ func listResults(q *request, in *struct {
 
 // countResults returns the members that keep a part of the results from looking like all of them.
 func (q *request) countResults(pattern string, listsUnfinished bool, opts client.ReadOptions) (jsonform.Object, error) {
-	queue, _, err := q.board.Queue(q.ctx, pattern, opts)
+	queue, _, err := q.board.QueueWithFeeders(q.ctx, pattern, 0, opts)
 	if err != nil {
 		return nil, err
 	}
 	total, statuses := jsonform.Unfinished(queue.GetCounts())
-	o := jsonform.Obj("all_done", total == 0, "counts", jsonform.Counts(queue.Counts))
+	o := completeness(queue)
 	if total > 0 && !listsUnfinished {
 		o.Add("note", "some items are not done ("+statuses+"); the parameter wait_ms=60000 waits for them, and unfinished lists them")
+	} else {
+		o.AddSet("note", triggertext.ToCome(queue))
 	}
 	return o, nil
+}
+
+// completeness says whether the done items are all that a queue has and will get.
+func completeness(queue *wirepb.QueueAnswer) jsonform.Object {
+	unfinished, _ := jsonform.Unfinished(queue.GetCounts())
+	allDone := unfinished == 0 && triggertext.ToCome(queue) == ""
+	return append(jsonform.Obj("all_done", allDone, "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue)...)
 }
 
 // purgeItems purges in several commands, whose idempotency keys are derived from the caller's.

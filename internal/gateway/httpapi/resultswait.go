@@ -53,5 +53,5 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 			Message: attempttext.Join("no item on the board matches "+pattern, triggertext.Feeders(queue)),
 			Hint:    "check the pattern; without wait_ms, the answer counts the items that were removed"})
 	}
-	return append(jsonform.Obj("all_done", unfinished == 0, "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue)...), nil
+	return completeness(queue), nil
 }

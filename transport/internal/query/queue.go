@@ -36,7 +36,8 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	// The protocol counts cancelled items as parked too, and the Go client subtracts them.
 	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
-	out.Open = b.OpenRule(pattern) != ""
+	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
+	out.Open = !isOneItem && b.OpenRule(pattern) != ""
 	out.Rules = ruleRows(b, pattern)
 	// Owed items are those that triggers have yet to post. Blocked includes them, so that whoever waits for the queue waits for them too.
 	out.Owed = b.OwedItems(pattern)

@@ -16,7 +16,7 @@ from ._nested import warn_of_nested
 from ._queue_names import queue_pattern
 from ._records import ItemResult, Object, Record
 from ._request import get
-from ._rules import Counts, count_again_in
+from ._rules import Queue, count_again_in
 
 SPOOL_BYTES = 16 << 20
 
@@ -52,6 +52,25 @@ def _removed(page: Object) -> Removed:
     )
 
 
+def _count_all_done(pattern: str, queue: Queue) -> int:
+    """Count the items of a queue, and raise unless all are done and no more are to come."""
+    lacks = [f"{count} {status}" for status, count in queue.counts.items() if count and status != "done"]
+    if queue.open:
+        lacks.append("the queue is open")
+    # Feeders that were posted after a wait began are no reason, because a steady flow of work always has some.
+    if any(queue.feeders.get(kind) for kind in ("awaited", "paused", "parked", "stuck")):
+        lacks.append(queue.feeders["note"])
+    if lacks:
+        raise Error.make(
+            "wrong_state",
+            f"not all items of {pattern} are done: {', '.join(lacks)}",
+            "pass wait=SECONDS to wait for those that can still run, unfinished=True to list them too, "
+            "or partial=True if the done ones are enough",
+            counts=queue.json["counts"],
+        )
+    return queue.counts["done"]
+
+
 class ResultCalls(Client):
     async def results(
         self,
@@ -65,7 +84,8 @@ class ResultCalls(Client):
         """Iterate over the items with their results, in the order of their keys or of their posting.
 
         If some are not done, including parked and cancelled ones, it raises an Error with the code "wrong_state"
-        before the first row. `partial` leaves those out instead, and `unfinished` lists them too, each with its
+        before the first row. So it does if the queue is open, or if triggers will post to it when other items are done.
+        `partial` leaves those out instead, and `unfinished` lists the existing ones too, each with its
         `status` and `reason`. For the order of posting, all rows are first read into a temporary file.
         A warning is logged if items were removed.
 
@@ -80,39 +100,26 @@ class ResultCalls(Client):
         if partial and unfinished:
             raise ValueError("unfinished lists the items that are not done, and partial leaves them out: pass only one")
         pattern = await self._run(queue_pattern(self._session, pattern))
-        if wait:
-            await self._await_end(pattern, wait)
+        triggers, unlisted = TriggerWait(pattern), 0
         # The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
-        unlisted = 0 if partial or unfinished else await self._count_all_done(pattern, warn_if_none=not wait)
+        ended = await self._await_end(pattern, wait, triggers) if wait else None
+        if not (partial or unfinished):
+            unlisted = _count_all_done(pattern, await triggers.count(self._send) if ended is None else ended)
+            if not (unlisted or wait):
+                log.warning("no item matches %s, so there are no results", pattern)
         rows = self._result_rows(pattern, unfinished)
         async for row in _as_posted(rows) if order == "posted" else rows:
             unlisted -= 1
             yield ItemResult.parse(row)
         if unlisted > 0:  # An item may have been retried before its page was read.
-            await self._count_all_done(pattern, warn_if_none=False)
+            _count_all_done(pattern, await triggers.count(self._send))
 
     async def removed(self, pattern: str) -> Removed:
         """Count the items of a pattern that were removed, and so are missing from `results`."""
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
 
-    async def _count_all_done(self, pattern: str, *, warn_if_none: bool) -> int:
-        """Count the items of a pattern, and raise unless all are done."""
-        queue = await self._send(get("queue", pattern=pattern))
-        counts = Counts.parse(queue["counts"])
-        if left_out := [f"{count} {status}" for status, count in counts.items() if count and status != "done"]:
-            raise Error.make(
-                "wrong_state",
-                f"not all items of {pattern} are done: {', '.join(left_out)}",
-                "pass wait=SECONDS to wait for those that can still run, unfinished=True to list them too, "
-                "or partial=True if the done ones are enough",
-                counts=queue["counts"],
-            )
-        if warn_if_none and not counts["done"]:
-            log.warning("no item matches %s, so there are no results", pattern)
-        return counts["done"]
-
-    async def _await_end(self, pattern: str, wait: float) -> None:
-        deadline, triggers = now() + wait, TriggerWait(pattern)
+    async def _await_end(self, pattern: str, wait: float, triggers: TriggerWait) -> Queue:
+        deadline = now() + wait
         while True:
             began = now()
             try:
@@ -138,6 +145,7 @@ class ResultCalls(Client):
         without = queue.counts["parked"], queue.counts["cancelled"], queue.stuck
         if any(without):
             log.warning("%s has items without a result: %d parked, %d cancelled and %d stuck", pattern, *without)
+        return queue
 
     async def _result_rows(self, pattern: str, unfinished: bool) -> AsyncIterator[Object]:
         request, warned = get("results", pattern=pattern, unfinished=unfinished or None, limit=1000), False

@@ -20,6 +20,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -75,7 +76,8 @@ func (a *app) resultsCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
 		Long: `If the output leaves out items that are unfinished, parked or cancelled, results exits with 4,
-unless you give --partial. Standard error counts those items, and the removed ones.
+unless you give --partial. So it does if the queue is open, or if triggers will post to it when other items are
+done. Standard error counts those items, and the removed ones.
 
 With -o csv, each field of the results gets a column, and text that a spreadsheet would run as a formula
 gets a leading apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
@@ -158,14 +160,12 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		return err
 	}
 	defer a.console.SayRev(read.Rev)
-	if queue.GetOpen() {
-		a.console.Warn("the queue is open, so more items are coming")
-	}
 	if queue, err = a.recountIfShort(ctx, b, pattern, queue, totals); err != nil {
 		return err
 	}
 	notDone, _ := jsonform.Unfinished(queue.GetCounts())
-	if notDone == 0 && totals.done == 0 && jsonform.RemovedText(totals.removed) == "" {
+	hasNothing := notDone+uint64(totals.done) == 0 && triggertext.ToCome(queue) == ""
+	if hasNothing && jsonform.RemovedText(totals.removed) == "" {
 		a.console.Warn("no item matches %s", pattern)
 	}
 	return a.reportNotDone(pattern, totals.done, queue, f)
@@ -177,20 +177,31 @@ func (a *app) recountIfShort(ctx context.Context, b *client.Board, pattern strin
 	if uint64(totals.done) >= queue.GetCounts().GetDone() {
 		return queue, nil
 	}
-	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+	queue, _, err := b.QueueWithFeeders(ctx, pattern, queue.GetFeeders().GetPostedBefore(), a.remote.Reading())
 	return queue, cli.Refused(err)
 }
 
-// reportNotDone counts the items that are not done. It fails if the output leaves them out, and the caller has not asked for that.
+// reportNotDone counts the items that are not done, or says why more are to come. It fails if the output leaves those out, and the
+// caller has not asked for that.
 func (a *app) reportNotDone(pattern string, done int, queue *wirepb.QueueAnswer, f resultFlags) error {
 	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
-	if notDone == 0 {
+	counts := fmt.Sprintf("%d done, %d not done (%s)", done, notDone, statuses)
+	toCome := triggertext.ToCome(queue)
+	if f.partial || f.all && !f.waits {
+		if notDone > 0 {
+			a.console.Warn("%s", counts)
+		}
+		if queue.GetOpen() { // the feeders have had their note
+			a.console.Warn("%s", toCome)
+		}
 		return nil
 	}
-	counts := fmt.Sprintf("%d done, %d not done (%s)", done, notDone, statuses)
-	if f.all || f.partial {
-		a.console.Warn("%s", counts)
-		return nil
+	if notDone == 0 {
+		if toCome == "" {
+			return nil
+		}
+		counts = fmt.Sprintf("%d done, but %s", done, toCome)
+		pattern = cmp.Or(cli.First(queue.GetFeeders().GetPatterns()), pattern)
 	}
 	advice := "add --partial if the done items are enough, or --wait 1h to wait for the others"
 	if !client.MoreToCome(queue) {

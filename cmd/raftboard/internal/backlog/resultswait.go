@@ -52,10 +52,10 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	switch notDone, _ := jsonform.Unfinished(queue.GetCounts()); {
 	case err != nil:
 		return err
-	case notDone > 0 && f.partial:
-		return a.reportNotDone(pattern, totals.done, queue, f)
-	case notDone > 0:
+	case notDone > 0 && !f.partial:
 		return a.explainNotDone(ctx, b, pattern, queue)
+	case notDone > 0, triggertext.ToCome(queue) != "":
+		return a.reportNotDone(pattern, totals.done, queue, f)
 	case totals.done == 0:
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: "no item matches " + pattern,
 			Hint: a.console.Hint("see what is there: {queue-list}; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
