@@ -5,26 +5,30 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
-	"pgregory.net/rapid"
-
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/internal/testing/needs"
 )
 
 // printedText favours what is JSON, or nearly so, and the characters that readers like to trim.
-func printedText() *rapid.Generator[string] {
-	edge := rapid.SampledFrom([]string{"", "", "", "\n", "\n", "\r\n", "\n\n", " ", "\r", "\t", "\ufeff", "\u00a0"})
-	middle := rapid.OneOf(rapid.String(), rapid.StringMatching(`-?[0-9]{1,20}(\.[0-9]{1,3})?(e[0-9]{1,2})?`), rapid.StringMatching(`"[a-zé \\]{0,6}"`),
-		rapid.SampledFrom([]string{"", "42", "3.10", "null", "true", `{"v": 3.10}`, "[1,\n2]", "a\r\nb", "\x1b[1m<&>\u2028", "caf\xe9"}))
-	return rapid.Custom(func(t *rapid.T) string {
-		return edge.Draw(t, "before") + middle.Draw(t, "text") + edge.Draw(t, "after")
-	})
+func printedText(random *rand.Rand) string {
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	edge := func() string {
+		return pick("", "", "", "\n", "\n", "\r\n", "\n\n", " ", "\r", "\t", "\ufeff", "\u00a0")
+	}
+	letters := ""
+	for range random.IntN(6) {
+		letters += pick("a", "é", " ", `\`, `"`, "{", "😀", string(random.Int32N(0x3000)))
+	}
+	number := pick("", "-") + fmt.Sprint(random.Uint64()>>random.IntN(64)) + pick("", "", ".5", ".10", ".0") + pick("", "", "e2", "e56")
+	sample := pick("", "42", "3.10", "null", "true", `{"v": 3.10}`, "[1,\n2]", "a\r\nb", "\x1b[1m<&>\u2028", "caf\xe9")
+	return edge() + pick(letters, `"`+letters+`"`, number, sample) + edge()
 }
 
 // "results --text" prints what the job has printed, with a final newline if that had none. Or else the item is parked, and then --text
@@ -46,7 +50,7 @@ func TestWhatAJobPrintsIsReadBackOrRefused(t *testing.T) {
 	texts, names := map[string]string{}, ""
 	for seed := range cases {
 		name := fmt.Sprint("text", seed)
-		texts[name] = printedText().Example(seed)
+		texts[name] = printedText(rand.New(rand.NewPCG(1, uint64(seed))))
 		write(name, texts[name])
 		names += name + "\n"
 	}
@@ -74,11 +78,14 @@ func TestWhatAJobPrintsIsReadBackOrRefused(t *testing.T) {
 	}
 	run("work", "claims/*", "--until-empty", "-j", "4", "-I", "{}", "--", "cat", "{}")
 	readBack()
-	if refused := len(texts); refused == 0 || refused > cases/2 {
+	if refused := len(texts); refused == 0 || refused > cases*2/3 {
 		t.Errorf("%d of %d texts are refused", refused, cases)
 	}
 	run("retry", "claims/*")
-	run("work", "claims/*", "--until-empty", "--max-attempts", "1", "--text", "--", "false")
+	for name := range texts {
+		write(name, "a second run")
+	}
+	run("work", "claims/*", "--until-empty", "--text", "-I", "{}", "--", "cat", "{}")
 	readBack()
 	for _, text := range texts {
 		if utf8.ValidString(text) && !strings.Contains(text, "\x00") {

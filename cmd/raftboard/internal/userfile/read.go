@@ -35,13 +35,19 @@ type Reader struct {
 	ctx     context.Context
 	stdin   io.Reader   // nil once it is in use
 	waiting atomic.Bool // stdin is open and has not ended
+	most    int         // bytes of an input that is read into memory
 
 	doubtsStdin    bool         // the shell's pipe may have changed the input
 	onQuestionMark func() error // judges an input that may have lost letters in that pipe
 }
 
 // NewReader returns a Reader that stops waiting for stdin when ctx ends.
-func NewReader(ctx context.Context, stdin io.Reader) *Reader { return &Reader{ctx: ctx, stdin: stdin} }
+func NewReader(ctx context.Context, stdin io.Reader) *Reader {
+	return &Reader{ctx: ctx, stdin: stdin, most: MaxBytes}
+}
+
+// Allow raises the limit of MaxBytes, for a command that has a use for an input which is too large to be sent.
+func (r *Reader) Allow(bytes int) { r.most = bytes }
 
 // Label is what a message calls an input.
 func Label(name string) string {
@@ -151,11 +157,11 @@ func (r *Reader) read(name string, decode func(io.Reader) io.Reader) ([]byte, er
 		return nil, err
 	}
 	defer func() { _ = in.Close() }()
-	data, err := io.ReadAll(io.LimitReader(decode(in), MaxBytes+1))
+	data, err := io.ReadAll(io.LimitReader(decode(in), int64(r.most)+1))
 	switch {
 	case err != nil:
 		return nil, exitcode.Usagef(readHint, "reading %s: %v", Label(name), err)
-	case len(data) > MaxBytes:
+	case len(data) > r.most:
 		return nil, refuse(boardpb.Code_CODE_TOO_LARGE, "store it elsewhere and put a reference on the board",
 			"%s holds more than %d bytes, the largest request", Label(name), MaxBytes)
 	}

@@ -147,7 +147,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	}
 	defer a.console.SayRev(list.rev)
 	if list.more {
-		a.console.Warn("more leases: a larger --limit shows them")
+		defer a.console.Warn("more leases: a larger --limit shows them")
 	}
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
 		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // clear the screen for each refresh

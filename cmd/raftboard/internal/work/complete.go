@@ -25,7 +25,7 @@ import (
 func (a *app) complete(ctx context.Context, op *boardpb.Complete, attach transfer.Attach) (err error) {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
 	write := transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
-	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
+	inJob := a.isJobOf(op.Key)
 	if inJob {
 		// An earlier call in this job may have left its completion to the worker (see leaveToWorker). This call replaces
 		// that one.
@@ -68,6 +68,11 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, attach transfe
 		return a.leaveToWorker(op, attach, err)
 	}
 	return err
+}
+
+// isJobOf tells whether this process belongs to the job of an item.
+func (a *app) isJobOf(key string) bool {
+	return key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 }
 
 // isStorageProblem tells whether an upload has failed because the board cannot take the files, now or ever. The worker deals

@@ -13,6 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -348,6 +349,9 @@ raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 		Run: func(ctx context.Context, args []string) error {
 			key := cli.KeyOf(args)
 			op := &boardpb.Complete{Key: key, Generation: lease.Of(key), ResultsKey: resultsKey, Cites: cites}
+			if a.isJobOf(key) {
+				a.console.In.Allow(job.LongestOutput) // the worker keeps a result that is too large
+			}
 			if result != "" {
 				v := cli.ValueFlags{Text: text, Field: "result", Flag: "--result"}
 				raw, err := v.Read(a.console.In, []string{result})
