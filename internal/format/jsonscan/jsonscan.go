@@ -25,6 +25,21 @@ func ClosingQuote(text []byte, start int) int {
 	}
 }
 
+// AppendCompact appends a valid text without the white space between its tokens.
+func AppendCompact(out, text []byte) []byte {
+	for at := 0; at < len(text); at++ {
+		switch c := text[at]; c {
+		case '"':
+			end := ClosingQuote(text, at)
+			out, at = append(out, text[at:end+1]...), end
+		case ' ', '\t', '\r', '\n':
+		default:
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
 // Outline copies a valid text, and empties all its strings but the names of members.
 func Outline(text []byte) (outline []byte) {
 	for {

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/fsm/board"
+	"raftboard/internal/format/jsonscan"
 )
 
 // jsonText reads the rows of JSON. Numbers and strings keep their spelling; only the white space between tokens is dropped.
@@ -22,7 +23,7 @@ type jsonText struct {
 	counted int64 // the offset that lineOf was last asked for
 	line    int   // at that offset
 	diskErr error
-	compact jsontext.Value
+	compact jsonValue
 }
 
 // readJSON reads the elements of one array, or a sequence of documents.
@@ -163,11 +164,8 @@ func (j *jsonText) addRow(row jsonValue, start int64) error {
 	if _, at, why := board.CheckJSON(row); why != "" {
 		return errorAt(j.lineOf(start+int64(at)), jsonHint, "a board cannot store this JSON: %s", why)
 	}
-	j.compact = append(j.compact[:0], row...)
-	if err := j.compact.Compact(); err != nil {
-		return err
-	}
-	row = jsonValue(j.compact)
+	j.compact = jsonscan.AppendCompact(j.compact[:0], row)
+	row = j.compact
 	if len(r.columns) == 0 {
 		return r.add(line, row, nil)
 	}
