@@ -58,7 +58,7 @@ func TestEveryInterfaceWorksBehindNginx(t *testing.T) {
 			t.Parallel()
 			n := s.plain(t)
 			// Together, the results exceed the 1 MiB that nginx allows a stream.
-			n.work(t, "large", 6, `printf '"%0200000d"' 0`, func() {})
+			n.work(t, "large", 6, `printf 'x%0200000d' 0`, func() {})
 			if !strings.Contains(n.log(), "too large") {
 				t.Error("nginx did not cut the stream for its size")
 			}
