@@ -49,11 +49,7 @@ func (l layout) score() []int {
 func (r *reader) findLayout(text *spool.Spool, format Format) (best layout, _ error) {
 	candidates := delimiters
 	if format == TSV {
-		candidates = "\t"
-		// A file may be called TSV and have another delimiter. If the user has named columns, those names show which one is right.
-		if len(r.required()) > 0 && r.opts.Columns == nil {
-			candidates += ",;|"
-		}
+		candidates = "\t,;|" // a file may be called TSV and have another delimiter
 	}
 	firstLine := r.opts.HeaderLine
 	if m := sepLine.FindStringSubmatch(string(headOf(text))); m != nil {
@@ -79,6 +75,7 @@ func (r *reader) findLayout(text *spool.Spool, format Format) (best layout, _ er
 		case i == 0, l.named > best.named:
 			best = l
 		case l.named < best.named, width(l.names) < 2: // a lone column is no evidence for a delimiter
+		case format == TSV && l.named == best.named && !r.outweighsTabs(l, best):
 		case len(l.titles) > len(best.titles) && 2*best.matching > best.sampled:
 			// Most records fit the best header so far, so it must not become a title. The new delimiter occurs only inside the cells.
 		case l.isRegular() && best.isRegular() && len(l.titles) == len(best.titles):
@@ -89,6 +86,14 @@ func (r *reader) findLayout(text *spool.Spool, format Format) (best layout, _ er
 		}
 	}
 	return best, nil
+}
+
+// outweighsTabs tells whether a file that is only called TSV is plainly a table with another delimiter.
+func (r *reader) outweighsTabs(other, best layout) bool {
+	hasTabs := best.delimiter == '\t' && width(best.names) > 1
+	hasClearHeader := len(other.titles) == 0 || other.header.afterBlank
+	isPlain := other.isRegular() && hasClearHeader
+	return isPlain && !hasTabs && r.opts.Format == ""
 }
 
 func delimiterWord(delimiter byte) string {

@@ -143,6 +143,8 @@ func goodFiles() []example {
 		{text: "id,t\na,\"Hello\nDear Ann, hi\"\n", want: `2 c/a {"id":"a","t":"Hello\nDear Ann, hi"}`},
 		{text: "id,n\nDune,\n1984,7\n", want: `2 c/Dune {"id":"Dune","n":""} | 3 c/1984 {"id":"1984","n":"7"}`},
 		{text: "\xff\xfea\x00\r\x00\x0a\x4e\r\x00", key: "c/{@row}", want: `1 c/1 "a" | 2 c/2 "上"`},
+		{text: "id;t\na;x\n", key: "c/{@row}", opts: Options{Name: "a.tsv"}, want: `2 c/1 {"id":"a","t":"x"} | line 1 names the columns: "id, t"`},
+		{text: "t\na,x\nb,y\n", key: "c/{@row}", opts: Options{Name: "a.tsv"}, want: `2 c/1 {"t":"a,x"} | 3 c/2 {"t":"b,y"} | line 1 names the columns: "t"`},
 		{text: "id,t \na, x \n", want: `2 c/a {"id":"a","t":" x "}`},
 		{text: "id|t\n-|-\n", key: "c/x{id}", opts: table, want: `2 c/x- {"id":"-","t":"-"}`},
 		{text: "id,t\na,\"1\r2\r3\r4\"\n", want: `2 c/a {"id":"a","t":"1\r2\r3\r4"}`},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
@@ -128,7 +129,8 @@ func (r *reader) sheetRows(book *excelize.File, survey *sheetSurvey, packedBytes
 	return rows, stored.Error()
 }
 
-// chooseSheet surveys the sheet that --sheet names, or else the only visible sheet with data. It returns nil if no sheet has data.
+// chooseSheet surveys the sheet that --sheet names, or else the only visible one that has data and the named columns.
+// It returns nil if no sheet has data.
 func (r *reader) chooseSheet(book *excelize.File, survey *bookSurvey) (chosen *sheetSurvey, err error) {
 	names := book.GetSheetList()
 	if r.opts.Sheet != "" {
@@ -138,6 +140,7 @@ func (r *reader) chooseSheet(book *excelize.File, survey *bookSurvey) (chosen *s
 		return nil, errorAt(0, "name one of those with --sheet", "there is no sheet %q; the sheets are %s", r.opts.Sheet, quote(strings.Join(names, ", ")))
 	}
 	var filled, hidden []string
+	var surveys []*sheetSurvey // of filled
 	for _, name := range names {
 		if visible, _ := book.GetSheetVisible(name); !visible {
 			hidden = append(hidden, name)
@@ -148,7 +151,14 @@ func (r *reader) chooseSheet(book *excelize.File, survey *bookSurvey) (chosen *s
 			return nil, err
 		}
 		if sheet.hasData {
-			filled, chosen = append(filled, name), sheet
+			filled, surveys, chosen = append(filled, name), append(surveys, sheet), sheet
+		}
+	}
+	if len(filled) > 1 && len(r.required()) > 0 {
+		fitting := slices.DeleteFunc(surveys, func(sheet *sheetSurvey) bool { return r.lacksColumns(book, sheet) })
+		if len(fitting) == 1 {
+			r.noteLoss("only the sheet %s has the named columns, so the others are skipped; --sheet names another", quote(fitting[0].name))
+			return fitting[0], nil
 		}
 	}
 	switch {
@@ -158,4 +168,23 @@ func (r *reader) chooseSheet(book *excelize.File, survey *bookSurvey) (chosen *s
 		return nil, errorAt(0, "to read a hidden sheet, name it, as in --sheet "+shellWord(hidden[0]), "no visible sheet has data; hidden are %s", quote(strings.Join(hidden, ", ")))
 	}
 	return chosen, nil
+}
+
+// lacksColumns tells whether none of the first rows of a sheet has all the columns that the options name. It is false if they cannot be read.
+func (r *reader) lacksColumns(book *excelize.File, sheet *sheetSurvey) bool {
+	if sheet.longLine > 0 {
+		return false
+	}
+	rows, err := book.Rows(sheet.name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = rows.Close() }()
+	for line := 1; line < r.opts.HeaderLine+sampleRecords && rows.Next(); line++ {
+		row, err := rows.Columns(excelize.Options{RawCellValue: true})
+		if err != nil || r.countNamed(row) == len(r.required()) {
+			return false
+		}
+	}
+	return true
 }

@@ -225,7 +225,7 @@ func TestAWorkbookGivesTheRowsOfOneSheetOrNamesTheCause(t *testing.T) {
 		{text: workbook(t, `date1904="1"`, "", one), want: `2 {"x":"1904-01-02"}`},
 		{text: workbook(t, "", one, one), want: `the workbook has data in several sheets: "S1, S2"`},
 		{text: workbook(t, "", headerX, one), opts: Options{Sheet: "s2"}, want: `2 {"x":"1900-01-01"}`},
-		{text: workbook(t, "", `<row><c><v>1</v></c></row>`, one), want: `the workbook has data in several sheets`},
+		{text: workbook(t, "", `<row><c><v>1</v></c></row>`, one), want: `2 {"x":"1900-01-01"} | only the sheet "S2" has the named columns`},
 		{text: whole, opts: Options{Sheet: "S3"}, want: `there is no sheet "S3"; the sheets are "S1"`},
 		{text: workbook(t, "", `<row r="1"><c><v>2024</v></c></row><row r="3"><c t="s"><v>0</v></c><c><v>9</v></c></row>`+
 			`<row r="4"><c><v>1</v></c></row><row r="7" hidden="1"><c><v>2</v></c><c r="C7"><v>3</v></c></row>`),
