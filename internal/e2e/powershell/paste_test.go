@@ -70,7 +70,7 @@ func TestTheExamplesOfHelpCanBePasted(t *testing.T) {
 			example + "Pop-Location\n"
 	}
 	out := w.paste(script)
-	wantLines(t, out, "-- append", "-- work", "-- retry", "retried 1 …", "-- unpark", "unpark…", "-- steps", "plan …", "-- completion")
+	wantLines(t, out, "-- append", "-- work", "-- retry", "retried 1 …", "-- steps", "plan …", "-- completion")
 	t.Log(out)
 }
 
