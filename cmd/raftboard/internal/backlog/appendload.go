@@ -235,7 +235,8 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 		l.folder.note(e, ref, found, invalidated, l.notes)
 	}
 	isEdited := l.notes != nil && l.notes.isEdited(withoutLine(strings.TrimPrefix(rest, "/")), e)
-	if isGone := !found || isEdited; isGone && !invalidated && fromThisInput {
+	isGone := !found || isEdited // another note may still have the text of an edited one
+	if isGone && !invalidated && fromThisInput {
 		l.outdated = append(l.outdated, ref)
 	}
 }

@@ -80,10 +80,12 @@ func isSentence(cell string) bool {
 	words := len(strings.Fields(cell))
 	last, _ := utf8.DecodeLastRuneInString(cell)
 	// One word with a mark is a name, such as "No." or "Done?". A period after two is an abbreviation, as in "Order no.".
-	hasEnd := words > 1 && strings.ContainsRune("?!؟", last) || words > 2 && last == '.'
+	endsWithMark := words > 1 && strings.ContainsRune("?!؟", last)
+	endsWithPeriod := words > 2 && last == '.'
 	hasEndWithoutSpaces := strings.ContainsRune("。？！।", last)
 	isLong := words > mostWords || utf8.RuneCountInString(cell) > mostLetters
-	return hasEnd || hasEndWithoutSpaces || isLong
+	hasEnd := endsWithMark || endsWithPeriod || hasEndWithoutSpaces
+	return hasEnd || isLong
 }
 
 func exampleNames(columns int) string {

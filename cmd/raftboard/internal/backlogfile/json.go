@@ -87,7 +87,8 @@ func (j *jsonText) readSequence(s *jsonStream) error {
 		// Objects and arrays may follow each other in a line, as some logs have them. Other values may not, because 007 would be three rows.
 		lastLine := j.lineOf(s.end())
 		kind, start := s.peek()
-		if isBare := kind != 0 && kind != '{' && kind != '['; isBare && j.lineOf(start) == lastLine {
+		scalarFollows := kind != 0 && kind != '{' && kind != '['
+		if scalarFollows && j.lineOf(start) == lastLine {
 			return errorAt(lastLine, jsonHint, "the line is not one JSON value")
 		}
 	}

@@ -62,7 +62,9 @@ func (o *outputFlags) check(flags *pflag.FlagSet, requireFinish bool) error {
 // the directory of its files. After an error, done is unchanged, and the error parks the item.
 func (f jobFiles) settle(_ context.Context, done client.Done, out string) (client.Done, error) {
 	printed := done.Draft
-	if printed == nil && f.output.asFile != "" && done.FromStdout && done.Result != nil { // a result that the board has refused
+	// Such an output had already become a result when the board refused it, so the file is made from that result.
+	wasRefusedResult := printed == nil && done.FromStdout && done.Result != nil
+	if wasRefusedResult && f.output.asFile != "" {
 		printed = []byte(render.Raw(done.Result).Text() + "\n")
 	}
 	if printed == nil {
