@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/kept"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 )
@@ -36,6 +37,8 @@ type Lease struct {
 	lastTry     atomic.Bool     // it has reached the attempt limit of the worker that claimed it
 	grantedAt   time.Time
 	timeLimit   time.Duration // that the claim asked for
+
+	keptEarlier atomic.Pointer[kept.Place] // where the output of an earlier attempt would be
 
 	output    atomic.Pointer[outputSource] // set once the job has looked for a kept output, or has uploaded its own
 	elsewhere atomic.Pointer[Attempt]      // set once a wait, another process, or the end of a drain, is known to have ended it

@@ -43,13 +43,12 @@ func ofWork() KeepOptions { return KeepOptions{Kind: "Board.Work"} }
 
 // UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns the argument done, with the files below dir as
 // its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where
-// [Lease.UploadKept] finds them for 7 days. This moves dir. The error and the attempt's progress then say where the files are.
+// [Lease.UploadKept] finds them. This moves dir. The error and the attempt's progress then say where the files are.
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
 	l.output.Store(&outputSource{opts: opts, dir: dir})
-	isFolderFull := kept.Sweep // it removes old kept outputs, and then tells whether their folder is still full
-	done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, isFolderFull)
+	done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, kept.IsFull)
 	if err == nil || errors.Is(err, ErrItemCancelled) {
 		return done, err
 	}
@@ -59,8 +58,8 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 // Keep saves done and the directory dir, which may be "", as [Lease.UploadResult] does after a failed upload. cause says why they
 // cannot be stored. Keep returns it, with the place of the output in front.
 func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error {
-	if w := l.loop.worker; kept.Sweep() && w != nil {
-		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
+	if w := l.loop.worker; w != nil {
+		w.stopIfKeptIsFull()
 	}
 	place := l.keptAt(opts)
 	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
@@ -76,7 +75,17 @@ func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error
 	return l.reportKeptOutput(place, cause)
 }
 
+// stopIfKeptIsFull sees to it that no more jobs are paid for whose output could not be kept.
+func (w *worker) stopIfKeptIsFull() {
+	if kept.IsFull() {
+		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
+	}
+}
+
 func withDone(out kept.Output, done Done) kept.Output {
+	if out.TooLarge && done.Printed != nil { // a later worker may make a file of it
+		done.Result, done.Draft = nil, done.Printed
+	}
 	out.Result, out.ResultsKey, out.Cites = done.Result, done.ResultsKey, done.Cites
 	out.Draft, out.FromStdout, out.Attachments = done.Draft, done.FromStdout, done.Attachments
 	return out
@@ -113,7 +122,14 @@ func holdsAll(dir string, files []*boardpb.Attachment) bool {
 // dropUsedOutput removes the kept output with which an attempt has ended, unless it had to be kept again.
 func (l *Lease) dropUsedOutput() {
 	if source := l.output.Load(); source != nil && source.wasKept && !l.keepsOutput.Load() {
-		_ = l.keptAt(source.opts).Remove() // if that fails, a later sweep removes it
+		l.dropEarlierOutput()
+	}
+}
+
+// dropEarlierOutput removes the output that this machine has kept of an earlier attempt, if the job has looked for one.
+func (l *Lease) dropEarlierOutput() {
+	if place := l.keptEarlier.Load(); place != nil {
+		_ = place.Remove() // one that stays is outdated by the item's completion
 	}
 }
 
@@ -151,6 +167,7 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		return done, false, nil
 	}
 	place := l.keptAt(opts)
+	l.keptEarlier.Store(&place)
 	out, found := place.Read()
 	if !found || out.Task != l.taskHash() || !l.continues(out.Generation) {
 		return done, false, nil
@@ -226,7 +243,7 @@ func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 // reportKeptOutput adds the place of the kept output to an error. It also puts it into the attempt's progress,
 // because a postponed attempt has no reason of its own.
 func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
-	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Shown())
+	where := place.Where(ThisProcess().Host)
 	_ = l.Progress(where, nil) // the error says it too
 	l.keepsOutput.Store(true)
 	return &kept.Error{Cause: cause, Where: where}

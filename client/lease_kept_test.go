@@ -174,10 +174,10 @@ func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 			return os.Remove(files[0])
 		},
 		"who may use the folder": func(*jobBoard) error { return os.Chmod(kept.Root(), 0o777) },
-		"its age": func(*jobBoard) error {
+		"its age": func(b *jobBoard) error {
 			places, _ := filepath.Glob(kept.Root() + "/*")
-			defer kept.Sweep()
-			return os.Chtimes(places[0], time.Time{}, time.Now().AddDate(0, 0, -8))
+			aged := os.Chtimes(places[0], time.Time{}, time.Now().AddDate(-1, 0, 0))
+			return errors.Join(aged, b.Work(b.t.Context(), client.WorkOptions{Pattern: "jobs/none", UntilEmpty: true}, alwaysFails))
 		},
 	} {
 		withOwnTemp(t, func(t *testing.T) {
@@ -192,7 +192,7 @@ func TestKeptOutputStandsOnlyForTheSameTask(t *testing.T) {
 			_, err = lease.GiveBack(ctx)
 			mustBe(t, errors.Join(err, change(b)), nil)
 			done, found, err := claim(t, ctx, b.loop(), "jobs/a", 0).UploadKept(ctx, client.KeepOptions{})
-			if found != (name == "nothing") || err != nil || found && string(done.Result) != "7" {
+			if isUsable := name == "nothing" || name == "its age"; found != isUsable || err != nil || found && string(done.Result) != "7" {
 				t.Errorf("after a change of %s: %v, %v, %v", name, done, found, err)
 			}
 		})

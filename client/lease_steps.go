@@ -9,9 +9,11 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/fsm/counts"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
+	"raftboard/internal/worker/workerlimit"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -31,7 +33,7 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // when another step fails, as errgroup.WithContext does.
 //
 // While the lease may live, Step waits for a cluster that is down or full. Its error is [Permanent] if the result is too large
-// or no JSON.
+// or no JSON. A result that is too large stays on this machine, and a later attempt stores it without running fn if the board takes it then.
 // The board drops the steps when the item is done or removed, or when its input or the results of its prerequisites change.
 func (l *Lease) Step(ctx context.Context, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
 	return l.jobStep(name).run(ctx, fn)
@@ -108,7 +110,7 @@ const (
 )
 
 // resolve finds the result of a call, and ends the call.
-func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) (result []byte, _ stepSource, _ error) {
+func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) (result []byte, source stepSource, _ error) {
 	defer func() { call.End(result != nil) }() // also if fn panics
 	stored, err := s.lookUp(ctx, use)
 	switch {
@@ -125,14 +127,35 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 		result, err = s.reuse(ctx, stored, use)
 		return result, storedBefore, err
 	}
-	if result, err = s.compute(ctx, fn); err != nil || call.Shared() {
+	earlier := s.findKept()
+	if earlier == nil {
+		return s.computeAndStore(ctx, call, fn)
+	}
+	defer func() {
+		if source == storedNow {
+			_ = s.keptAt().Remove() // a value that stays is not used, because the step is found first
+		}
+	}()
+	if use == steps.First {
+		if isStored, err := s.storeKept(ctx, earlier); err != nil {
+			return nil, unstored, err
+		} else if isStored {
+			return earlier, storedNow, nil
+		}
+	}
+	return s.computeAndStore(ctx, call, fn)
+}
+
+func (s jobStep) computeAndStore(ctx context.Context, call steps.Call, fn stepFunc) ([]byte, stepSource, error) {
+	result, err := s.compute(ctx, fn)
+	if err != nil || call.Shared() {
 		return result, unstored, err
 	}
 	if err = checkResultSize(result); err == nil {
 		err = s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name, Value: result}}})
 	}
 	if err != nil {
-		return nil, unstored, s.notStored(err)
+		return nil, unstored, s.notStored(ctx, result, err)
 	}
 	return result, storedNow, nil
 }
@@ -142,9 +165,14 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 	if ctx.Err() == nil && s.isKnownNew(use) {
 		return nil, nil
 	}
+	return s.read(ctx, s.name)
+}
+
+// read returns the item's step with this name, or nil.
+func (s jobStep) read(ctx context.Context, name string) (*boardpb.JobStep, error) {
 	var stored *wirepb.StepsAnswer
 	err := s.insist(ctx, func() (err error) {
-		stored, _, err = s.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Names: []string{s.name}}, ReadOptions{})
+		stored, _, err = s.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Names: []string{name}}, ReadOptions{})
 		return err
 	})
 	switch {
@@ -164,10 +192,14 @@ func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.U
 		return nil, s.park(ctx, steps.RefuseRepeat(s.name))
 	}
 	s.Note(steps.Skipped(s.name))
+	s.countAsSkipped()
+	return stored.Value, nil
+}
+
+func (s jobStep) countAsSkipped() {
 	if s.lease != nil {
 		s.lease.stepsInPlay.Add(1) // a skipped step stays in this count, unlike one that runs
 	}
-	return stored.Value, nil
 }
 
 // compute runs the step's function.
@@ -264,14 +296,30 @@ func (s jobStep) insist(ctx context.Context, call func() error) error {
 	}
 }
 
-// notStored explains why a result was not stored. It marks the error to park the item or stop the worker, if another attempt cannot help.
-func (s jobStep) notStored(cause error) error {
+// notStored explains why a result was not stored, and keeps one for which the board has no room.
+func (s jobStep) notStored(ctx context.Context, result []byte, cause error) error {
 	if r := resultOf(cause); errors.Is(cause, ErrTooLarge) {
-		cause = &Error{Result: &boardpb.Result{Code: r.Code, Key: r.Key, Got: r.Got, Limit: r.Limit, Message: r.Message,
-			Hint: "return less from the step, or split it into several; then retry the item"}}
+		cause = &Error{Result: &boardpb.Result{Code: r.Code, Key: r.Key, Got: r.Got, Limit: r.Limit, Message: r.Message, Hint: s.adviseOnSize(ctx, result)}}
 	}
 	err := fmt.Errorf("the result of the step %q was not stored: %w", s.name, cause)
-	switch CodeOf(cause) {
+	if s.lacksRoom(cause) {
+		err = s.keep(ctx, result, err)
+	}
+	return s.markRefusal(err)
+}
+
+func (s jobStep) adviseOnSize(ctx context.Context, result []byte) string {
+	if checkResultSize(result) != nil {
+		return "return less from the step, or split it into several; then retry the item"
+	}
+	board, _, _ := s.loop.b.Describe(ctx, ReadOptions{}) // without an answer, the advice names the board's limit and not a namespace's
+	_, setting := workerlimit.ResultBytes(s.ref.GetKey(), board.GetHead().GetSettings())
+	return nextstep.AfterLargeResult(s.loop.b.name, s.ref.GetKey(), setting)
+}
+
+// markRefusal marks an error to park the item or stop the worker, if another attempt cannot help.
+func (s jobStep) markRefusal(err error) error {
+	switch CodeOf(err) {
 	case boardpb.Code_CODE_TOO_LARGE, boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_ENCODING:
 		return Permanent(err)
 	}

@@ -11,7 +11,6 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/attachfile"
-	"raftboard/internal/worker/kept"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
@@ -73,6 +72,8 @@ type Done struct {
 	FromStdout bool // Result is what Lease.Stdout got, so the log of a completed item leaves that out
 	// Draft is output of which no result could be made yet. Only Lease.Keep and KeepOptions.Settle use it.
 	Draft []byte
+	// Printed is the Draft of which Result was made. If the board finds Result too large, this is kept in its place.
+	Printed []byte
 
 	Attachments []*boardpb.Attachment // the files of the result, from Lease.UploadDir or Board.Upload
 	Cites       []string              // what the result rests on, as key@version
@@ -143,7 +144,6 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	defer w.stopClaiming()
 	defer w.cache.Clear()
-	kept.Sweep()
 	working, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	w.working = working

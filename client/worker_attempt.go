@@ -89,8 +89,13 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one. holding is the
 // parent of that next lease's context.
-func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
+func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (ended Attempt, _ *Lease) {
 	defer lease.endLog()
+	defer func() {
+		if ended.Outcome == AttemptDone {
+			lease.dropEarlierOutput()
+		}
+	}()
 	// This is checked here and again below, because endSteps may replace err with the error of a step.
 	if errors.Is(err, ErrStopWork) {
 		w.stop(err)

@@ -1,5 +1,6 @@
 """A result that the board refuses for its size stays on this machine, and its job is not paid for again."""
 
+import os
 import tempfile
 
 import pytest
@@ -33,6 +34,8 @@ def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_
     with pytest.raises(raftboard.Error) as refused:
         work()
     configure(roomy)
+    for place in tmp_path.glob("raftboard-kept-*/*"):
+        os.utime(place, (0, 0))
     if isinstance(refused.value, raftboard.Stuck):
         board.retry("claims/a")
     work()
@@ -41,7 +44,7 @@ def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_
     assert not list(tmp_path.glob("raftboard-kept-*/*"))
 
 
-def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure):
+def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure, tmp_path):
     configure("max_value_bytes=1024")
     board.post("claims/a", 1)
     with pytest.raises(raftboard.Stuck):
@@ -49,3 +52,32 @@ def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, confi
     board.retry("claims/a")
     board.work("claims/*", lambda _: "short", until_empty=True)
     assert [row.result for row in board.results("claims/*")] == ["short"]
+    assert not list(tmp_path.glob("raftboard-kept-*/*"))
+
+
+@pytest.mark.parametrize(
+    ("tight", "then", "retry", "length"),
+    [
+        ("max_value_bytes=1024", "max_value_bytes=1MiB", {}, 100_000),
+        ("max_board_bytes=65536", "max_board_bytes=10MiB", None, 100_000),
+        ("max_value_bytes=1024", "max_value_bytes=2048", {}, 1),
+        ("max_value_bytes=1024", "max_value_bytes=1MiB", {"forget_steps": True}, 1),
+    ],
+)
+def test_a_refused_step_runs_again_only_if_its_value_is_of_no_use(
+    board, configure, tmp_path, tight, then, retry, length
+):
+    def work():
+        board.work("claims/*", lambda lease: len(lease.step("ask", lambda: next(answers))), until_empty=True)
+
+    answers = iter(["x" * 100_000, "y"])
+    board.post("claims/a", 1)
+    configure(tight)
+    with pytest.raises((raftboard.Stuck, raftboard.StopWork)):
+        work()
+    configure(then)
+    if retry is not None:
+        board.retry("claims/a", **retry)
+    work()
+    assert [row.result for row in board.results("claims/*")] == [length]
+    assert not list(tmp_path.glob("raftboard-kept-*/*"))

@@ -109,8 +109,6 @@ export class Attempt {
   #newsRev = 0;
   #inputDir: string | undefined;
   #outputDir: string | undefined;
-  /** This machine has output of the job that could not be stored. */
-  #keepsOutput = false;
 
   constructor(
     readonly lease: Lease,
@@ -188,6 +186,7 @@ export class Attempt {
       const encoded = this.#encodeResult(result);
       this.waits.checkAnswersRead();
       await this.#deliver(encoded, nextClaim);
+      if (lease.grant.previous?.length) await this.#removeKept();
       return "done";
     } catch (error) {
       // A wait that is still on its way may suspend the item during close(). So this notes first whether a wait has ended the job.
@@ -252,15 +251,22 @@ export class Attempt {
       this.journal.log(`the job runs again, because its earlier output still cannot be stored: ${error}`);
       return false;
     }
-    await kept.remove().catch((error) => lease.session.warn(`cleaning up after ${lease.grant.key} failed: ${error}`));
+    await this.#removeKept();
     return true;
+  }
+
+  /** Once the item is done, what an earlier attempt has kept is stored or outdated. */
+  async #removeKept(): Promise<void> {
+    const { session, grant } = this.lease;
+    await new KeptOutput(session, grant).place.remove().catch((error) => session.warn(`cleaning up after ${grant.key} failed: ${error}`));
   }
 
   /** Says where an output is kept. The place comes first in a reason, because the board cuts a long one. */
   #namingPlace(kept: KeptOutput, error: Error): unknown {
-    this.#keepsOutput = true;
-    if (error instanceof Permanent) return this.lease.rejected(new Permanent(`${kept.where}; ${error.message}`, { cause: error.cause }));
-    this.lease.session.warn(`${this.lease.grant.key}: ${kept.where}; start a worker there once it can be stored`);
+    this.lease.keepsOutput = true;
+    if (error instanceof Permanent)
+      return this.lease.rejected(new Permanent(`${kept.place.where}; ${error.message}`, { cause: error.cause }));
+    this.lease.session.warn(`${this.lease.grant.key}: ${kept.place.where}; start a worker there once it can be stored`);
     return error;
   }
 
@@ -412,7 +418,7 @@ export class Attempt {
     const body = {
       ...how,
       kind: this.#kindOf(error),
-      keeps_output: this.#keepsOutput || undefined,
+      keeps_output: this.lease.keepsOutput || undefined,
       failed_wait: failedWaitOf(error),
       reason,
     };

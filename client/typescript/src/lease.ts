@@ -17,6 +17,8 @@ export class Lease {
   loss: RaftboardError | undefined;
   /** A request has waited in vain for the cluster, or for room on a full board. */
   gaveUp = false;
+  /** This machine has output of the job that could not be stored. */
+  keepsOutput = false;
   /** The errors with which the job's result, output files or steps were refused. */
   readonly rejections = new Set<unknown>();
   readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};

@@ -3,10 +3,11 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
-import { failure, hasCode, Permanent, unstorable } from "./errors.js";
+import { failure, hasCode, Permanent, StopWork, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
+import { KeptStep, type StepValue } from "./kept-step.js";
 import type { Lease } from "./lease.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
@@ -145,18 +146,62 @@ export class Steps {
       this.journal.log(`the step ${name} has run before, so its stored result is used`);
       return found;
     }
+    const mayHaveKept = this.lease.grant.previous?.length && !use.forgetting;
+    if (!mayHaveKept) return this.#compute(name, use, fn);
+    const kept = new KeptStep(this.lease, name);
+    const result = (await this.#storeKept(name, use, kept)) ?? (await this.#compute(name, use, fn));
+    await kept.place.remove().catch((error) => this.warnOnce(`the kept output of the step ${name} could not be removed: ${error}`));
+    return result;
+  }
+
+  async #compute(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
     const result = (await fn()) ?? null;
     if (this.#stopped) throw this.lease.job.signal.reason;
+    let capture: Capture | undefined;
     try {
-      const capture = encoding("step.value", () => new Capture(result));
+      capture = encoding("step.value", () => new Capture(result));
       for (const [prototype, path] of capture.classes) this.#classes.set(prototype, `${spell("value", path)} of the step "${name}"`);
-      if (use.forgetting) return capture;
-      const storing = this.#store(name, capture);
-      use.storing = storing.catch(() => {});
-      return await storing;
+      return await this.#storeUnlessShared(name, use, capture);
     } catch (error) {
-      throw this.#parkIfPermanent(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
+      const where = capture && hasCode(error, "too_large", "limit_board_bytes") ? await this.#keep(name, capture) : "";
+      throw this.#parkIfPermanent(this.lease.rejected(unstorable(`${where}the result of the step "${name}"`, error)));
     }
+  }
+
+  /** Keeps a value for which the board has no room. Returns its place as the start of a reason, because the board cuts a long one. */
+  async #keep(name: string, value: StepValue): Promise<string> {
+    const kept = new KeptStep(this.lease, name);
+    try {
+      await kept.keep(value);
+    } catch (error) {
+      if (error instanceof StopWork) throw error;
+      this.warnOnce(`the output of the step ${name} could not be kept on this machine: ${error}`);
+      return "";
+    }
+    this.warnOnce(`the step ${name} was not stored, and ${kept.place.where}`);
+    return `${kept.place.where}; `;
+  }
+
+  /** Stores the value that this machine has kept of an earlier attempt. If that is of no use, the step must run, as it may be corrected. */
+  async #storeKept(name: string, use: Use, kept: KeptStep): Promise<StepResult | undefined> {
+    const value = await kept.find();
+    this.#checkOpen(name);
+    if (!value || use.forgetting) return undefined;
+    try {
+      const stored = await this.#storeUnlessShared(name, use, value, [kept.note]);
+      this.journal.log(`the step ${name} did not run again, because this machine had kept its output`);
+      return stored;
+    } catch (error) {
+      if (hasCode(error, "too_large", "forbidden")) return undefined;
+      throw error;
+    }
+  }
+
+  #storeUnlessShared(name: string, use: Use, value: StepValue, forget?: string[]): StepResult | Promise<StepResult> {
+    if (use.forgetting) return value;
+    const storing = this.#store(name, value, value.members, forget);
+    use.storing = storing.catch(() => {});
+    return storing;
   }
 
   /** Whether the lookup can be skipped: the board cannot have this step yet, and has just confirmed the lease. */
@@ -181,17 +226,19 @@ export class Steps {
   }
 
   /** Stores a step's value and its members. If the board finds them too large, "too_large" is stored in place of the members. */
-  async #store(name: string, capture: Capture, members: StepResult["members"] = capture.members): Promise<StepResult> {
+  async #store(name: string, capture: StepValue, members: StepResult["members"], forget?: string[]): Promise<StepResult> {
     const steps: Answer[] = [{ name, value: capture.encoded }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
       // The job's counts go in the same commit, so that no crash keeps a result and loses its cost.
-      const answer = await this.journal.withUnsentTotals((totals) => this.lease.send("POST", "steps", { body: { steps, ...totals } }));
+      const answer = await this.journal.withUnsentTotals((totals) =>
+        this.lease.send("POST", "steps", { body: { steps, forget, ...totals } }),
+      );
       if (!answer.replayed) this.#confirmedAt = now();
       return { value: capture.value, members };
     } catch (error) {
       if (members === "too_large" || !members.length || !hasCode(error, "too_large")) throw error;
-      return this.#store(name, capture, "too_large");
+      return this.#store(name, capture, "too_large", forget);
     }
   }
 

@@ -59,3 +59,35 @@ test("the job runs again if its output is still too large, or a prerequisite was
   await work();
   assert.deepEqual(await stored(), [600_000, 1, 3]);
 });
+
+class Reply {
+  constructor(readonly parts: string[]) {}
+  get first() {
+    return this.parts[0];
+  }
+}
+
+for (const [tight, then, how, length] of [
+  ["max_value_bytes=1024", "max_value_bytes=1MiB", {}, 100_001],
+  ["max_board_bytes=65536", "max_board_bytes=10MiB", undefined, 100_001],
+  ["max_value_bytes=1024", "max_value_bytes=2048", {}, 2],
+  ["max_value_bytes=1024", "max_value_bytes=1MiB", { forget_steps: true }, 2],
+] as const) {
+  test(`a step that was refused under ${tight} gives ${length} characters after ${then} and ${JSON.stringify(how)}`, async () => {
+    const { board, set, retry } = await paidJob(0);
+    const replies = [new Reply(["a", "x".repeat(100_000)]), new Reply(["b", "y"])];
+    const job = async (job: Job) => {
+      const reply = await job.step("ask", () => replies.shift() as Reply);
+      return `${reply.first}${reply.parts[1]}`.length;
+    };
+    await set(tight);
+    const { details } = await board.work("claims/a", job, draining).catch((error) => error);
+    await set(then);
+    if (how) {
+      assert.match(details.parked[0].reason, /kept on .*max_value_bytes/);
+      await retry("claims/a", how);
+    }
+    await board.work("claims/a", job, draining);
+    assert.equal((await resultsOf(board)).find((row) => row.key === "claims/a")?.result, length);
+  });
+}

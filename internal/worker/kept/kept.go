@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/platform"
@@ -20,7 +19,6 @@ import (
 const (
 	maxBytes   = 20 << 30
 	maxOutputs = 1000
-	maxAge     = 7 * 24 * time.Hour
 )
 
 // Output is the record of what one attempt has made. It is stored beside the attempt's files.
@@ -92,6 +90,11 @@ func (p Place) Shown() string {
 	return p.Files()
 }
 
+// Where tells a person where the output is. host is the name of this machine.
+func (p Place) Where(host string) string {
+	return fmt.Sprintf("the output is kept on %s in %s", host, p.Shown())
+}
+
 func (p Place) path(name string) string { return filepath.Join(string(p), name) }
 
 // Keep moves dir here, in place of the item's earlier output. It copies a directory that cannot be moved. dir may also be p.Files(),
@@ -113,7 +116,7 @@ func (p Place) Keep(dir string, out Output) error {
 
 // KeepIfRoom is Keep for a caller that cannot stop its worker once the folder is full.
 func (p Place) KeepIfRoom(dir string, out Output) error {
-	if Sweep() {
+	if IsFull() {
 		return fmt.Errorf("%s is full, so remove what you do not need there", Root())
 	}
 	return p.Keep(dir, out)
@@ -190,7 +193,7 @@ func list(dir string) (hash string, bytes int64) {
 	return Hash(files...), bytes
 }
 
-// Write replaces the record. The output's age, by which Sweep goes, then counts from now.
+// Write replaces the record.
 func (p Place) Write(out Output) error {
 	text, _ := json.Marshal(out) // it has only texts and numbers
 	if err := os.WriteFile(p.path("new"), text, 0o600); err != nil {
@@ -219,23 +222,17 @@ func (p Place) Remove() error {
 	return platform.RemoveAll(string(p))
 }
 
-// Sweep removes the outputs that are too old, and tells whether the others have reached a bound.
-func Sweep() (full bool) {
+// IsFull tells whether the outputs have reached a bound. None is removed to make room, because each may be the only copy of paid work.
+func IsFull() bool {
 	if !rootIsOurs() {
 		return false
 	}
 	entries, _ := os.ReadDir(Root()) // Keep reports a folder that cannot be used
-	outputs, total := 0, int64(0)
+	var total int64
 	for _, entry := range entries {
-		p := Place(filepath.Join(Root(), entry.Name()))
-		// An output that has vanished, or that is too old and could be removed, is not counted.
-		if info, err := entry.Info(); err != nil || time.Since(info.ModTime()) > maxAge && p.Remove() == nil {
-			continue
-		}
-		text, _ := os.ReadFile(p.path("bytes")) // another worker may be about to write it
+		text, _ := os.ReadFile(filepath.Join(Root(), entry.Name(), "bytes")) // another worker may be about to write it
 		bytes, _ := strconv.ParseInt(string(text), 10, 64)
-		outputs++
 		total += bytes
 	}
-	return outputs >= maxOutputs || total >= maxBytes
+	return len(entries) >= maxOutputs || total >= maxBytes
 }

@@ -11,6 +11,9 @@ import (
 // Grace is how long running steps may go on after their job has failed.
 const Grace = time.Minute
 
+// KeptPrefix begins the name of a step that only notes that a machine has kept the value of another step.
+const KeptPrefix = "__kept__/"
+
 // ErrJobFailed refuses a step that would begin after its job has failed.
 var ErrJobFailed = errors.New("its job has already failed")
 
@@ -36,6 +39,9 @@ type Attempt struct {
 	Ledger Ledger
 	Note   func(text string) // for the attempt's log
 	Warn   func(text string) // for that log and for the worker's user
+
+	// Command is the step's command line, if it has one. A value that was kept for another one is not used.
+	Command string
 
 	// Unsent, if set, returns the totals of the job's counts, such as its cost, that other processes of the job have recorded and
 	// that the board may still lack.

@@ -17,7 +17,7 @@ from ._disk_names import UnfitName, is_too_long
 from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, Forbidden, NotDone, RateLimited, Unavailable
 from ._holding import Hold
-from ._kept import KeptOutput, sizes_in, sweep
+from ._kept import KeptOutput, is_full, sizes_in
 from ._records import Attachment, Object, attachments_in, encode, given
 from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
@@ -161,9 +161,9 @@ class OutputTransfer(JobTransfer):
         elif has_wrong_store(error):
             waits = True  # Even with until_empty, which must outlast a move of the store.
         elif holds_up_files(error):
-            # The store is down or full. `sweep` tells whether this machine has run out of room to keep outputs.
+            # The store is down or full. `is_full` tells whether this machine has run out of room to keep outputs.
             # With until_empty, the worker waits only for a store that is down.
-            waits = (not worker.until_empty or error.code == "store_unavailable") and await in_thread(sweep)
+            waits = (not worker.until_empty or error.code == "store_unavailable") and await in_thread(is_full)
         else:
             # If a renewal fails too, the whole cluster is out of reach, so the worker could do nothing else.
             waits = not await self._renew()

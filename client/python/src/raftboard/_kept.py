@@ -11,7 +11,6 @@ import shutil
 import stat
 import sys
 import tempfile
-import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -21,7 +20,6 @@ from ._user_name import own_uid
 
 MAX_BYTES = 20 << 30
 MAX_OUTPUTS = 1000
-MAX_AGE = 7 * 24 * 3600
 
 
 def root() -> Path:
@@ -61,16 +59,41 @@ def sizes_in(top: Path) -> dict[str, int]:
     return {path.relative_to(top).as_posix(): path.lstat().st_size for path in files if path != top / COMPLETION}
 
 
-def sweep() -> bool:
-    """Remove the outputs that are too old, and return whether the others have reached the limit on number or bytes."""
+def is_full() -> bool:
+    """Whether the outputs have reached a limit. None is removed for room, as each may be the only copy of paid work."""
     sizes = []
     for place in root().iterdir() if _root_is_ours() else ():
         with suppress(OSError, ValueError):  # Another worker writes or removes it.
-            if time.time() - place.stat().st_mtime > MAX_AGE:
-                remove_tree(place)
-            else:
-                sizes.append(int((place / "bytes").read_text()))
+            sizes.append(int((place / "bytes").read_text()))
     return len(sizes) >= MAX_OUTPUTS or sum(sizes) >= MAX_BYTES
+
+
+def _make_anew(place: Path) -> None:
+    root().mkdir(0o700, exist_ok=True)
+    if not _root_is_ours():
+        raise PermissionError(f"{root()} is not private to this user: remove it, or set TMPDIR")
+    remove_tree(place)
+    place.mkdir()
+
+
+class KeptValue:
+    """The directory for the kept value of one step. `owner` is whatever tells that step from all others."""
+
+    def __init__(self, owner: object) -> None:
+        self.place = root() / _hash(["step", owner])
+
+    def write(self, data: bytes) -> None:
+        _make_anew(self.place)
+        (self.place / "value.json").write_bytes(data)
+        (self.place / "bytes").write_text(str(len(data)))
+
+    def read(self) -> bytes | None:
+        with suppress(OSError):
+            return (self.place / "value.json").read_bytes() if _root_is_ours() else None
+        return None
+
+    def remove(self) -> None:
+        remove_tree(self.place)
 
 
 class KeptOutput:
@@ -93,11 +116,7 @@ class KeptOutput:
 
     def keep(self, outputs: Path, completion: Object) -> None:
         """Move the outputs here. Without a completion, no later attempt uses them, and they are only for a person."""
-        root().mkdir(0o700, exist_ok=True)
-        if not _root_is_ours():
-            raise PermissionError(f"{root()} is not private to this user: remove it, or set TMPDIR")
-        self.remove()
-        self._place.mkdir()
+        _make_anew(self._place)
         sizes = sizes_in(outputs)
         if sizes.keys() != self.refused.keys() or any(sizes[name] < size for name, size in self.refused.items()):
             # A file was added, removed or shortened since the upload failed, so the output no longer matches the
@@ -149,4 +168,5 @@ class KeptOutput:
         return None
 
     def remove(self) -> None:
-        remove_tree(self._place)
+        if _root_is_ours():
+            remove_tree(self._place)

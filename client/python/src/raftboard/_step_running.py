@@ -5,7 +5,7 @@ A *hold* is the client's state for one lease. Its `gate` keeps steps from runnin
 
 import asyncio
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -13,11 +13,12 @@ from typing import Any, TypeVarTuple
 
 from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
-from ._errors import LeaseLost
+from ._errors import Error, LeaseLost
 from ._holding import Hold
 from ._job_context import place_of_caller
 from ._lock_waiting import is_inside_lock
 from ._records import Object, decode, encode
+from ._step_kept import KeptStep, lacks_room
 from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task
 from ._step_values import loss_by_refusal, loss_in, place_without_json
@@ -88,7 +89,8 @@ class _Step:
         if is_repeat:
             raise self._unfit(ValueError(f"the step {self.name!r} has already run in this attempt: {_NAME_ADVICE}"))
         if not rows:
-            return await self._compute()
+            may_have_kept = self.hold.grant.get("previous") or self.hold.adopted
+            return await (self._use_kept_or_compute() if may_have_kept else self._compute())
         self.hold.steps.resumed = True
         self.hold.attempt_log.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
@@ -114,6 +116,29 @@ class _Step:
             advice = "give the step a new name, or call board.retry with forget_steps=True"
             raise self._unfit(TypeError(f"the stored step {self.name!r} does not fit, so {advice}: {error}")) from error
 
+    async def _use_kept_or_compute(self) -> Any:
+        """Store the value that this machine has kept of an earlier attempt. If that is of no use, run the function."""
+        kept = KeptStep(self.hold, self.name)
+        if (data := kept.value.read()) is None:
+            return await self._compute()
+        if await self.run(kept.is_up_to_date(data)) and await self._is_taken_now(data, kept.note):
+            self.hold.steps.resumed = True
+            self._warn("did not run again, because this machine had kept its output")
+            kept.value.remove()
+            return self._replay({"value": decode(data)})
+        value = await self._compute()
+        kept.value.remove()
+        return value
+
+    async def _is_taken_now(self, data: bytes, note: str) -> bool:
+        try:
+            await self._hand_in(data, forget=[note])
+        except Error as error:
+            if error.code in ("too_large", "forbidden"):  # The function may have been corrected meanwhile.
+                return False
+            raise
+        return True
+
     async def _compute(self) -> Any:
         files = self.hold.workspace.files_of_result()
         given = await self._call_function()
@@ -127,8 +152,13 @@ class _Step:
         # A later attempt would skip a stored step, and would then lack the files that the step has written.
         if self.hold.workspace.files_of_result() != files:
             self._warn("is not stored, because the job's files changed while it ran")
-        else:
+            return value
+        try:
             await self._hand_in(data)
+        except Exception as error:
+            if lacks_room(error):
+                await self.run(KeptStep(self.hold, self.name).keep(data))
+            raise
         return value
 
     async def _call_function(self) -> Any:
@@ -167,9 +197,9 @@ class _Step:
         if loss:
             raise self._unfit(TypeError(f"the step {self.name!r} does not survive as JSON: {loss}"))
 
-    async def _hand_in(self, data: bytes) -> None:
+    async def _hand_in(self, data: bytes, forget: Sequence[str] = ()) -> None:
         """Store the result, even if the caller is cancelled meanwhile."""
-        storing = self.hold.session.engine.clean_up(self._store(data))
+        storing = self.hold.session.engine.clean_up(self._store(data, forget))
         try:
             lease_holds = await self.run.wait_for(storing)
             if lease_holds:
@@ -182,13 +212,13 @@ class _Step:
         finally:
             storing.cancel()
 
-    async def _store(self, data: bytes) -> bool:
+    async def _store(self, data: bytes, forget: Sequence[str]) -> bool:
         """Store the result. Return whether the answer shows that the lease holds now, which a replayed one does not."""
         async with self.call.name.writing:
             if self.call.name.shared:
                 return False
             self.call.name.stored_here = True
-            answer = await store(self.hold, {self.name: data})
+            answer = await store(self.hold, {self.name: data}, forget)
             return not answer.get("replayed")
 
     async def _forget(self) -> None:

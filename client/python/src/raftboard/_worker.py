@@ -149,7 +149,6 @@ class BaseWorker(ABC, Generic[C]):
             until_empty=bool(self.options.until_empty),
             finishes_work=True,
         )
-        _kept.sweep()
         with (
             before_sigterm(self._session.engine, self._terminate),
             draining_on_signals(self),
@@ -340,10 +339,12 @@ class BaseWorker(ABC, Generic[C]):
                 hold.close()
                 if hold.ended != "postponed":
                     self._lacking_store.pop(hold.name, None)
+                if hold.ended == "done" and hold.grant.get("previous"):
+                    hold.kept_output().remove()  # What an earlier attempt has kept is stored now, or outdated.
+                if hold.attempt_log.keeps_output and _kept.is_full():
+                    full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
+                    self._stopped, self._error = True, self._error or StopWork(full)
                 if hold.workspace.close():
-                    if hold.workspace.unstored and _kept.sweep():
-                        full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
-                        self._stopped, self._error = True, self._error or StopWork(full)
                     hold.remove_workspace()
                     if hold.ended == "done" and hold.workspace.moved_files:
                         self._outage = Outage()
@@ -470,7 +471,6 @@ class BaseWorker(ABC, Generic[C]):
             space.outputs, space.unstored, space.sent = None, None, False
             hold.attempt_log.keeps_output = False
             return False
-        await self.client._run.compute(place.remove)
         self._outage = Outage()
         return True
 

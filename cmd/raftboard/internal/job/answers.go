@@ -31,11 +31,7 @@ type Answer struct {
 	Counts      json.RawMessage
 }
 
-const (
-	// longestAnswer leaves room for the largest result in a line that also repeats its line of input.
-	longestAnswer = 4 * state.MaxValueBytes
-	answerForm    = `{"key":…,"result":…} or {"key":…,"error":"…"}`
-)
+const answerForm = `{"key":…,"result":…} or {"key":…,"error":"…"}`
 
 // answers reads the JSON Lines that the command of a batch prints. It holds one line, and one answer for each item.
 type answers struct {
@@ -46,7 +42,7 @@ type answers struct {
 	others *stream
 	mask   Mask
 
-	line     []byte // the current line so far, cut off at longestAnswer
+	line     []byte // the current line so far, cut off at LongestOutput
 	overlong bool   // the current line was cut off
 	number   int    // how many lines have ended
 	stray    string // what is wrong with the first line that names no item of the batch
@@ -72,7 +68,7 @@ func newAnswers(keys []string, log Log) *answers {
 
 func (a *answers) Write(p []byte) (int, error) {
 	for part := range bytes.Lines(p) {
-		room := longestAnswer - len(a.line)
+		room := LongestOutput - len(a.line)
 		if len(part) > room {
 			a.overlong = true
 		}
@@ -111,9 +107,9 @@ func (a *answers) endLine() {
 	var answer *Answer
 	switch {
 	case overlong && item != nil:
-		answer = &Answer{Err: ErrTooLarge}
+		answer = &Answer{Err: ErrTooLong}
 	case overlong:
-		flaw = fmt.Sprintf("is longer than %d bytes", longestAnswer)
+		flaw = fmt.Sprintf("is longer than %d bytes", LongestOutput)
 	case flaw != "": // the flaw that was found above stands
 	case !named:
 		flaw = `has no "key" that is a string`

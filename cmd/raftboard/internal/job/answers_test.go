@@ -15,7 +15,7 @@ func readAnswers(t *testing.T, stdout string, ended error) (a, b, logged string)
 	t.Helper()
 	reader := newAnswers([]string{"a", "b"}, Log{Show: func(lines []byte) { logged += string(lines) }})
 	for piece := range slices.Chunk([]byte(stdout), 7+len(stdout)/100) {
-		if _, err := reader.Write(piece); err != nil || len(reader.line) > longestAnswer {
+		if _, err := reader.Write(piece); err != nil || len(reader.line) > LongestOutput {
 			t.Fatalf("the reader holds %d bytes: %v", len(reader.line), err)
 		}
 	}
@@ -71,8 +71,8 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","result":"` + "\xff" + `"}`, flawed + "is not UTF-8", `\xff`},
 		{`{"key":"a","result":{"n":1,"n":2}}`, "fail: the result is not JSON that a board accepts", ""},
 		{`{"key":"a","result":"` + huge + `"}`, "fail: " + ErrTooLarge.Error(), ""},
-		{`{"key":"a","result":"` + strings.Repeat(huge, 5) + `"}`, "fail: " + ErrTooLarge.Error(), ""},
-		{strings.Repeat(huge, 5), missing + ", and line 1 of the output is longer than", "xxx…"},
+		{`{"key":"a","result":"` + strings.Repeat(huge, 17) + `"}`, "fail: " + ErrTooLong.Error(), ""},
+		{strings.Repeat(huge, 17), missing + ", and line 1 of the output is longer than", "xxx…"},
 		{"started\nloading" + `{"key":"a","result":1}`, "fail: line 2 of the output has text before its JSON object; log to stderr", "loading"},
 		{`{'key': 'a', 'result': 1}`, missing + `, and line 1 of the output is not valid JSON (invalid character`, "json.dumps"},
 		{"loading\n" + `{"key":"a","result":1}`, "1", "loading"},

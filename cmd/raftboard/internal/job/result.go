@@ -17,6 +17,7 @@ import (
 // The reasons why an output makes no result.
 var (
 	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
+	ErrTooLong  = fmt.Errorf("the output has more than %d MiB", LongestOutput>>20)
 	ErrNotText  = errors.New("the output is not UTF-8, or contains a NUL" + hint.Local.Choose("", " (chcp 65001 makes a batch file print UTF-8)"))
 	ErrNotJSON  = errors.New("the output is not one JSON document")
 	ErrUnclear  = errors.New("could be text or JSON, and as JSON it would be read back with other characters")

@@ -102,7 +102,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	case r.RequireFinish && err == nil: // prefer stdout: an agent says there why it gave up, and some only log to stderr
 		return nil, &UnfinishedError{Output: cmp.Or(said.end.words(log.Mask), stderr.end.words(log.Mask))}
 	case stdout.tooLarge:
-		return nil, ErrTooLarge
+		return nil, ErrTooLong
 	case err != nil:
 		return nil, err
 	}

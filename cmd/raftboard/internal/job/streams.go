@@ -54,7 +54,7 @@ func (o *output) Write(p []byte) (int, error) {
 	}
 	o.tooLarge = o.tooLarge || len(o.data)+len(p) > LongestOutput
 	if o.tooLarge {
-		o.overflow(ErrTooLarge)
+		o.overflow(ErrTooLong)
 	} else {
 		o.data = append(o.data, p...)
 	}

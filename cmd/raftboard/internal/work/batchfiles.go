@@ -16,6 +16,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/errors/errcode"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/kept"
@@ -163,7 +164,9 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 		return
 	}
 	if hasOutputs {
-		dirErr = checkStrays(job.ListOutputs(dirs.Out(), w.runner.Hidden), results)
+		if dirErr = checkStrays(job.ListOutputs(dirs.Out(), w.runner.Hidden), results); dirErr != nil {
+			dirErr = client.Permanent(fmt.Errorf("the batch's outputs are not stored, and %s: %w", w.keepBatch(dirs, results), dirErr))
+		}
 	}
 	// The items fail with this error below. It is also printed, because an item that the command has completed itself can no longer
 	// fail.
@@ -191,6 +194,19 @@ func (w *workRun) storeBatch(dirs *job.Dirs, results []client.ItemResult) {
 		item.Done, item.Err = files.store(ctx, item.Done, item.Err, isCommandsFault)
 		return w.completeNow(item)
 	})
+}
+
+// keepBatch saves the results and all files of a batch for a person, and says where.
+func (w *workRun) keepBatch(dirs *job.Dirs, results []client.ItemResult) (where string) {
+	var lines []byte
+	for _, item := range results {
+		if item.Err == nil {
+			lines = fmt.Appendf(lines, `{"key":%s,"result":%s}`+"\n", render.AppendString(nil, item.Lease.Key()), item.Done.Result)
+		}
+	}
+	first := results[0].Lease
+	where, _ = w.filesOf(dirs, first).keepUnstored(fmt.Sprint("batch in generation ", first.Generation()), lines)
+	return where
 }
 
 // checkStrays refuses files outside the directories of the items. Nobody can tell whose files they are, so any item's result may be

@@ -12,7 +12,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/worker/attachfile"
@@ -62,11 +61,6 @@ func (o *outputFlags) check(flags *pflag.FlagSet, requireFinish bool) error {
 // the directory of its files. After an error, done is unchanged, and the error parks the item.
 func (f jobFiles) settle(_ context.Context, done client.Done, out string) (client.Done, error) {
 	printed := done.Draft
-	// Such an output had already become a result when the board refused it, so the file is made from that result.
-	wasRefusedResult := printed == nil && done.FromStdout && done.Result != nil
-	if wasRefusedResult && f.output.asFile != "" {
-		printed = []byte(render.Raw(done.Result).Text() + "\n")
-	}
 	if printed == nil {
 		return done, nil
 	}
@@ -81,6 +75,9 @@ func (f jobFiles) settle(_ context.Context, done client.Done, out string) (clien
 		return done, f.unfit(err)
 	}
 	done.Result, done.Draft = result, nil
+	if result != nil {
+		done.Printed = printed
+	}
 	return done, nil
 }
 

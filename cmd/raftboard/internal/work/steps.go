@@ -26,6 +26,7 @@ import (
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/worker/kept"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
@@ -110,6 +111,7 @@ func (a *app) dialForJob() error {
 // output.
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) (err error) {
 	attempt := a.attemptOfStep(held)
+	attempt.Command = commandOfStep(argv)
 	if attempt.Ledger, err = ledgerOf(held); err != nil {
 		return err
 	}
@@ -120,18 +122,11 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	}
 	var printed, output []byte // output is the JSON that is made of what the command has printed
 	ran := false               // stays false if the board or this machine already has the step's output
-	keptOutput, wasKept := keptStepOf(loop, held, name, argv), false
 	// If the command runs, the function below replaces these two with the real clean-ups.
 	stopNotice := func() bool { return false }
 	dropPending := func() {}
 	ctx = steps.WithAttempt(ctx, attempt)
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
-		if output, wasKept, err = keptOutput.find(ctx); err != nil {
-			return nil, err
-		} else if output != nil {
-			a.console.Warn("the step %s did not run again, because this machine had kept its output", name)
-			return output, nil
-		}
 		before := filesOfJob()
 		ran = true
 		if printed, output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
@@ -153,10 +148,6 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		dropPending()
 	}
 	stopNotice()
-	// A kept output that a hook rejects must go too, or the command would never run again.
-	if isSettled := err == nil || errors.Is(err, client.ErrForbidden); wasKept && isSettled {
-		keptOutput.drop(ctx)
-	}
 	if errors.Is(err, errChangedFiles) {
 		a.console.Warn("the step %s %v", name, err)
 		value, err = output, nil
@@ -164,8 +155,9 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	isUnfit := errors.Is(err, client.ErrTooLarge) || errors.Is(err, errUnfitOutput) || errors.Is(err, job.ErrCutShort)
 	if ran && isUnfit {
 		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true}
-		if printed != nil {
-			park.KeepsOutput, err = keptOutput.keep(ctx, printed, output, err)
+		_, park.KeepsOutput = errors.AsType[*kept.Error](err)
+		if madeNoValue := printed != nil && output == nil; madeNoValue {
+			err = keepUnfitStep(loop.Board(), held.Key, name, printed, err)
 		}
 		park.Reason = a.g.Mask(err.Error())
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
@@ -281,7 +273,7 @@ raftboard steps claims/half`,
 			}
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
 			rows := asOneRow(all.Steps, "__langgraph__/", "(checkpoints of LangGraph)")
-			rows = asOneRow(rows, keptStepPrefix, "(notes of kept output)")
+			rows = asOneRow(rows, steps.KeptPrefix, "(notes of kept output)")
 			for _, row := range asOneRow(rows, posts.StepPrefix, "(keys of posted items)") {
 				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
 			}

@@ -475,7 +475,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 		return w.leaseLost(lease, "")
 	case errors.Is(err, job.ErrNotText), errors.Is(err, job.ErrCutShort):
 		return client.Permanent(err)
-	case errors.Is(err, job.ErrTooLarge):
+	case errors.Is(err, job.ErrTooLong):
 		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard retry %s -b %s", err, lease.Key(), w.g.Board))
 	}
 	return withKind(err)
