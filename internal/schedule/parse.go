@@ -71,7 +71,7 @@ func parseExpression(dialect cron.ParseOption, text string) (spec *cron.SpecSche
 	case fields != 5 && !strings.HasPrefix(text, "@"):
 		return nil, fmt.Sprintf("must have 5 fields, and has %d", fields)
 	}
-	parsed, err := cron.MustNewParser(dialect).Parse("TZ=UTC " + text)
+	parsed, err := cron.MustNewParser(dialect).Parse("TZ=UTC " + spellOutLaterStars(text))
 	if err != nil {
 		cause, _, _ := strings.Cut(err.Error(), ": strconv.")
 		return nil, "cannot be read: " + cause
@@ -81,4 +81,15 @@ func parseExpression(dialect cron.ParseOption, text string) (spec *cron.SpecSche
 		return nil, "is never due"
 	}
 	return spec, ""
+}
+
+// spellOutLaterStars writes a star behind a comma, in the day or the weekday, as its range. A date must match both fields only if one
+// of them begins with a star, but the library would take a star anywhere in a list for that.
+func spellOutLaterStars(text string) string {
+	fields := strings.Fields(text)
+	if len(fields) == 5 {
+		fields[2] = strings.ReplaceAll(fields[2], ",*", ",1-31")
+		fields[4] = strings.ReplaceAll(fields[4], ",*", ",0-6")
+	}
+	return strings.Join(fields, " ")
 }

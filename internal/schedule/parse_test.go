@@ -30,9 +30,9 @@ func drawField(t *rapid.T, low, high int, names string) (text string, matches ma
 	}
 	matches = map[int]bool{}
 	var parts []string
-	isStar := rapid.Bool().Draw(t, "star")
-	for len(parts) == 0 || !isStar && len(parts) < 3 && rapid.Bool().Draw(t, "more") {
+	for len(parts) == 0 || len(parts) < 3 && rapid.Bool().Draw(t, "more") {
 		part, first, last, step := "*", low, high, 1
+		isStar := rapid.Bool().Draw(t, "star")
 		if !isStar {
 			first = rapid.IntRange(low, high).Draw(t, "first")
 			last = rapid.IntRange(first, high).Draw(t, "last")
