@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"log/slog"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -24,6 +25,8 @@ func (b *Board) ResultsPage(ctx context.Context, q *wirepb.ResultsQuery, opts Re
 // including parked and cancelled ones, it yields only an error that is [ErrPartial]. So it does if the queue is open, or if triggers will
 // post to it when other items are done. Call [Board.WaitForQueue] first to wait for them, or use [Board.PartialResults].
 // The error comes last if an item is retried during the listing. An error ends the sequence.
+// Removed items are no error, because the board counts those of all earlier runs too. A warning goes to slog, and [Board.ResultPages]
+// has their number.
 func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
 		// The count comes first. Otherwise an item that is completed behind the page being read would be neither listed nor counted.
@@ -77,12 +80,22 @@ func (b *Board) PartialResults(ctx context.Context, pattern string, opts ReadOpt
 				yield(nil, err)
 				return
 			}
+			if page.GetNext() == "" { // the last page also counts what was removed during the listing
+				warnOfRemoved(pattern, page.GetRemoved())
+			}
 			for _, item := range page.GetItems() {
 				if !yield(item, nil) {
 					return
 				}
 			}
 		}
+	}
+}
+
+func warnOfRemoved(pattern string, removed *wirepb.RemovedCount) {
+	if removed.GetAtMost() > 0 {
+		slog.Warn("raftboard: the results of "+pattern+" lack the items that purge or keep_done has removed",
+			"at_least", removed.AtLeast, "at_most", removed.AtMost)
 	}
 }
 

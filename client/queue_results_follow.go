@@ -17,7 +17,7 @@ type FollowOptions struct {
 	// UntilEmpty ends the sequence when [Board.WaitForQueue] would return.
 	UntilEmpty bool
 	// Listed is called once the items that were done at the start have been yielded. It learns how
-	// many matching items the board had removed by then, or gets nil from a node that does not count them.
+	// many matching items the board had removed by then. Without Listed, a warning about those goes to slog.
 	Listed func(removed *wirepb.RemovedCount)
 	// Counted gets each count of the queue: one at the start, and with UntilEmpty one whenever no result has come for a second.
 	Counted func(*wirepb.QueueAnswer)
@@ -144,6 +144,8 @@ func (f *follower) list(ctx context.Context) error {
 			f.listedRev = read.Rev
 			if f.opts.Listed != nil {
 				f.opts.Listed(page.GetRemoved())
+			} else {
+				warnOfRemoved(q.Pattern, page.GetRemoved())
 			}
 			return nil
 		}

@@ -183,3 +183,24 @@ func TestResultsRefusesToLeaveOutItemsThatAreNotDone(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestResultsLogsThatItemsWereRemoved(t *testing.T) {
+	board := boardtest.New(t)
+	wantError(t, typed.Post(t.Context(), board, "claims/a", 1), nil)
+	wantError(t, typed.Work(t.Context(), board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
+	_, err := board.Client().Purge(t.Context(), "claims/*", client.PurgeOptions{})
+	wantError(t, err, nil)
+	const warning = "claims/* lack the items that purge or keep_done has removed at_least=1 at_most=1"
+
+	logged := untilLogged(t)
+	for result, err := range typed.Results[int](t.Context(), board, "claims/*") {
+		t.Error(result, err)
+	}
+	wantWords(t, context.Cause(logged), warning)
+
+	logged = untilLogged(t)
+	for result, err := range board.Client().FollowResults(t.Context(), "claims/*", client.FollowOptions{UntilEmpty: true}) {
+		t.Error(result, err)
+	}
+	wantWords(t, context.Cause(logged), warning)
+}
