@@ -70,6 +70,16 @@ def test_a_trace_goes_both_ways_and_past_a_page(board):
         board.trace("findings/none")
 
 
+def test_a_trace_that_the_board_cuts_short_raises(board):
+    board.append("findings/a", 1)
+    for _ in range(334):
+        board.txn([{"append": {"key": "facts/n", "value": n, "cites": ["findings/a@1"]}} for n in range(30)])
+    with pytest.raises(raftboard.Error, match="partial=True"):
+        board.trace("findings/a")
+    part = board.trace("findings/a", partial=True)
+    assert (len(part.cited_by), part.truncated) == (10_000, True)
+
+
 def test_every_value_comes_with_its_mark(board, bob):
     bob.post("claims/a", "wrong")
     board.append("findings/b", "so", cites=["claims/a@1"])

@@ -4,6 +4,7 @@ from dataclasses import dataclass, replace
 from typing import Self
 
 from ._client import Client
+from ._errors import Error
 from ._records import Entry, Invalidation, Object, Record, invalidation_in
 from ._request import get
 
@@ -40,9 +41,15 @@ class Trace(Record):
 
 
 class TraceCalls(Client):
-    async def trace(self, ref: str) -> Trace:
-        """Follow the citations of a key, "KEY@VERSION" or "msg:17" in both directions, or raise NotFound."""
+    async def trace(self, ref: str, *, partial: bool = False) -> Trace:
+        """Follow the citations of a key, "KEY@VERSION" or "msg:17" in both directions, or raise NotFound.
+
+        More than 10,000 records in one direction raise an Error. With `partial`, you get the nearest ones instead.
+        """
         answer = await self._send(get("trace", ref=ref))
+        if answer.get("truncated") and not partial:
+            message = f"more is connected with {ref} than the board looks through"
+            raise Error.make("too_large", message, "pass partial=True for the nearest ones, and trace those to go on")
         record = Entry.parse(answer["record"])
         # A plain key stands for its newest version, which may change between two pages. So ask for this version.
         # A ref with a colon, such as "msg:17", is not a key.
