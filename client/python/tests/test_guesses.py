@@ -61,6 +61,18 @@ def test_the_call_for_an_undeclared_key_lets_the_same_line_succeed(prompt, board
         assert [entry.value for entry in board.entries(pattern)] == [7]
 
 
+def test_a_call_for_one_key_names_the_call_for_a_pattern(prompt):
+    for line, call in {
+        "board.get('facts/*')": "board.entries('facts/*')",
+        "board.delete('facts/*', if_version=1)": "board.delete_all('facts/*')",
+        "[entry for entry in board.history('facts/*')]": "board.keys(pattern)",
+        "board.post('claims/*', 7)": "board.keys(pattern)",
+    }.items():
+        message = prompt.message(line)
+        assert call in message
+        assert "GET" not in message
+
+
 def test_a_queue_goes_by_its_name(prompt, board):
     work = "board.work('emails', function, until_empty=True)"
     prompt.paste(*quoted(prompt.message(work)))

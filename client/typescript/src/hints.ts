@@ -70,7 +70,9 @@ export function withCommandsForRoom(error: RaftboardError, board: string): Raftb
 export function withPatternCall(error: RaftboardError, method: string, path: string): RaftboardError {
   const pattern = /^keys\/(.*\*.*)/.exec(path)?.[1];
   const call = method === "DELETE" ? "deleteAll" : "list";
-  return pattern ? withHint(error, `this takes one key, and \`await board.${call}("${pattern}")\` a pattern`) : error;
+  if (pattern) return withHint(error, `this takes one key, and \`await board.${call}("${pattern}")\` a pattern`);
+  if (!error.details.hint?.includes("GET /keys?pattern=")) return error;
+  return withHint(error, "this takes one key, and no pattern; board.keys(pattern) lists the keys that match");
 }
 
 /** Adds this package's call for the namespace that the node suggests, if it does. */

@@ -24,6 +24,8 @@ def python_hint(problem: Object, request: Request) -> str:
     if (code, field) == ("wrong_state", "bare_key"):
         return f"read it with board.get({key!r}); then answer that version: board.answer({key + '@VERSION'!r}, value)"
     hint = str(problem.get("hint", ""))
+    if code == "bad_key" and "GET /keys?pattern=" in hint:
+        return "this takes one key, and no pattern; board.keys(pattern) lists the keys that match"
     if space := problem.get("add_namespace"):
         return f"{hint}; in Python, that is `board.add_namespace({space['pattern']!r}, {space['mode']!r})`"
     return hint
