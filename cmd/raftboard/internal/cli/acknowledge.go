@@ -49,6 +49,14 @@ func acknowledges(cmd *cobra.Command, args []string) bool {
 // inJob tells whether work or run has started this process. RAFTBOARD_KEY cannot tell, because a job may empty it for one write.
 func inJob() bool { return Getenv("RAFTBOARD_DEPTH") != "" }
 
+// AsJob adds to the environment of a command whose stdout becomes a value, so that its writes acknowledge on stderr as in a job.
+func AsJob(env []string) []string {
+	if inJob() {
+		return env
+	}
+	return append(env, "RAFTBOARD_DEPTH=0")
+}
+
 // keepOutOfResult sends an acknowledgement to stderr inside a job, whose stdout becomes its result. Only a -o on the command line
 // asks for stdout, because the job may have inherited RAFTBOARD_OUTPUT from its worker.
 func (con *Console) keepOutOfResult(cmd *cobra.Command, args []string) {

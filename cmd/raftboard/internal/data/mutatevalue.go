@@ -97,6 +97,7 @@ func (m *mutation) run(ctx context.Context, input string) ([]byte, error) {
 	defer stop()
 	out := &boundedOutput{overflow: stop}
 	cmd := program.Command(m.argv...)
+	cmd.Env = cli.AsJob(cmd.Environ())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(input), out, m.console.Stderr, 2*time.Second
 	err := m.starter.Run(ctx, cmd)
 	switch {
