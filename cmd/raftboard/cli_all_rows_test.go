@@ -98,7 +98,7 @@ func TestAPipeGetsEveryRowAndATerminalTheFirst(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"list claims/ --limit 1050", "history facts/log --limit 1050", "trace facts/root --limit 1050",
-		"transcript threads --limit 1050", "search apple --limit 1050", "list claims/ claims/* --sort bytes --limit 1050"} {
+		"transcript threads --limit 1050", "transcript show --window 1050", "search apple --limit 1050", "list claims/ claims/* --sort bytes --limit 1050"} {
 		if out, _ := n.run(0, "", line+" -o name"); strings.Count(out, "\n") != 1050 {
 			t.Errorf("%s printed %d rows", line, strings.Count(out, "\n"))
 		}

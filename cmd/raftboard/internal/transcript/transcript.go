@@ -103,8 +103,7 @@ a user or tool message, never in a system prompt. That output has 30 messages in
 			if c.Flags().Changed("window") {
 				q.Window = &window
 			}
-			whole := window == cli.AllRows && !q.Text
-			got, read, err := readConversation(ctx, b, q, whole, a.remote.ReadingAt(atRev))
+			got, read, err := readConversation(ctx, b, q, window, a.remote.ReadingAt(atRev))
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -116,7 +115,7 @@ a user or tool message, never in a system prompt. That output has 30 messages in
 		})})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "show this message and its replies")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "show only messages before this number")
-	a.console.LimitFlag(c, &window, "window", 30, "show this many of the newest messages, up to 512")
+	a.console.LimitFlag(c, &window, "window", 30, "show this many of the newest messages, with --fenced up to 512")
 	c.Flags().BoolVar(&accept, "accept", false, "mark the messages as read, so that transcript delta continues from here")
 	c.Flags().BoolVar(&q.Raw, "raw", false, "show every message of the desk, including events")
 	c.Flags().BoolVar(&q.Sidecar, "sidecar", false, "with -o json, include each message's deliberation lines, mentions and parts")
@@ -127,24 +126,30 @@ a user or tool message, never in a system prompt. That output has 30 messages in
 	return c
 }
 
-// readConversation reads the newest page of a conversation. With whole, it puts all earlier pages in front of that.
-func readConversation(ctx context.Context, b *client.Board, q *wirepb.ProjectQuery, whole bool, opts client.ReadOptions) (*wirepb.ProjectAnswer, client.Read, error) {
-	if !whole {
+// conversationPage is the most messages that a node gives in one answer.
+const conversationPage = 512
+
+// readConversation reads the newest page of a conversation. If the window is larger, it puts earlier pages in front of that.
+// The text for a model is made by a node, so it is always one page.
+func readConversation(ctx context.Context, b *client.Board, q *wirepb.ProjectQuery, window uint32, opts client.ReadOptions) (*wirepb.ProjectAnswer, client.Read, error) {
+	if window <= conversationPage || q.Text {
 		return b.Project(ctx, q, opts)
 	}
-	q.Window = new(uint32(cli.AllRows)) // a node gives as many as it can
+	q.Window = &window
 	all, at, err := b.Project(ctx, q, opts)
 	if err != nil {
 		return nil, at, err
 	}
 	pages := [][]*wirepb.ProjectRow{all.Rows}
-	for all.Truncation != wirepb.Truncation_TRUNCATION_NONE && all.OldestIncluded > 0 {
-		q.Before = all.OldestIncluded
+	missing := int64(window) - int64(len(all.Rows))
+	for missing > 0 && all.Truncation != wirepb.Truncation_TRUNCATION_NONE && all.OldestIncluded > 0 {
+		q.Before, q.Window = all.OldestIncluded, new(uint32(missing))
 		page, _, err := b.Project(ctx, q, opts)
 		if err != nil {
 			return nil, at, err
 		}
 		pages = append(pages, page.Rows)
+		missing -= int64(len(page.Rows))
 		all.Truncation, all.OldestIncluded = page.Truncation, cmp.Or(page.OldestIncluded, all.OldestIncluded)
 	}
 	slices.Reverse(pages)
