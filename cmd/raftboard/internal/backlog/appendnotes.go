@@ -1,6 +1,7 @@
 package backlog
 
 import (
+	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/backlogfile"
@@ -15,7 +16,8 @@ type notes struct {
 	unseen []*sameText          // those that have entries which match has not yet seen
 }
 
-// sameText is the files that have one text under one key, and the entries of the board that have it too.
+// sameText is the files that have one text under one key, and the entries of the board that have it too. A long file is here once for
+// each of its parts with that text.
 type sameText struct {
 	files   []noteFile
 	paths   map[string]bool // of the files
@@ -86,29 +88,34 @@ func (l *load) matchNotes() {
 }
 
 func (l *load) matchText(same *sameText, inOthers map[string][]int) {
-	bySource, byPath := map[string]int{}, map[string]int{}
+	bySource, byPath := map[string][]int{}, map[string][]int{}
 	for _, f := range same.files {
-		bySource[withoutLine(l.source(f.path, l.file.Line(f.row)))], byPath[f.path] = f.row, f.row
+		source := withoutLine(l.source(f.path, l.file.Line(f.row)))
+		bySource[source], byPath[f.path] = append(bySource[source], f.row), append(byPath[f.path], f.row)
 	}
 	renamed, invalidated := false, false
+	earlier := map[string]int{} // by source, the entries before this one
 	for _, e := range same.entries {
 		source := withoutLine(e.source)
 		path, ofThisFolder := strings.CutPrefix(source, strings.TrimSuffix(l.common.Source, "/")+"/")
-		switch row, unchanged := bySource[source]; {
+		switch rows, unchanged := bySource[source]; {
 		case unchanged:
-			l.markExisting(row, e.invalidated)
+			if i := slices.IndexFunc(rows, func(row int) bool { return !l.onBoard[row] }); i >= 0 {
+				l.markExisting(rows[i], e.invalidated)
+			}
 		case e.invalidated:
 		case !ofThisFolder:
 			for more := true; more; _, path, more = strings.Cut(path, "/") {
-				if row, found := byPath[path]; found {
+				if parts := byPath[path]; earlier[source] < len(parts) {
 					folder := strings.TrimSuffix(source, path)
-					inOthers[folder] = append(inOthers[folder], row)
+					inOthers[folder] = append(inOthers[folder], parts[earlier[source]])
 				}
 			}
 		case !l.notes.paths[path]:
-			renamed = len(same.files) == 1 // among several files with this text, nothing tells which is the renamed one
+			renamed = len(same.paths) == 1 // among several files with this text, nothing tells which is the renamed one
 		}
 		invalidated = invalidated || e.invalidated
+		earlier[source]++
 	}
 	// A text that was found to be wrong does not come back under another name.
 	for _, f := range same.files {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/spool"
@@ -291,7 +292,10 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	compared, sum := value, ""
 	if r.opts.SharedKeys {
 		compared = []byte(canonical(value))
-		sum = hash(compared) + r.path
+		sum = hash(compared)
+	}
+	if isNote := r.path != ""; isNote { // no file of a folder repeats another, and a long one needs all its parts
+		sum += " " + strconv.Itoa(r.rowNumber)
 	}
 	key, err := r.keyOf(line, compared, cells)
 	if err != nil {
