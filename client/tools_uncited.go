@@ -29,7 +29,7 @@ func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
 }
 
 // uncitedInItem is uncited for bb_append. If the board has dropped the entry as a duplicate, only the citations of the
-// earlier entry count.
+// earlier entry count, which below level 7 may be others.
 func (t toolbox) uncitedInItem(ctx context.Context, in writeInput, r *boardpb.Result) string {
 	w := modeltext.Written{Text: in.text(), Cites: in.Cites, Own: fmt.Sprintf("%s@%d", r.Key, r.Version), Mend: modeltext.AppendAgain}
 	if r.DuplicateOf != "" {
