@@ -144,8 +144,9 @@ func (r *reader) addFile(path string) error {
 		return r.unreadable("split it, or name it in --from to load its lines", "it is larger than "+render.Bytes(uint64(r.limits.rowBytes)))
 	}
 	var decoded strings.Builder
-	if _, err := decode(&decoded, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), label); err != nil {
-		return r.unreadable(encodingHint, err)
+	raw := io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data)))
+	if _, err := decode(&decoded, raw, label); err != nil {
+		return r.unreadable(encodingAdvice(raw), err)
 	}
 	text := strings.TrimRight(decoded.String(), " \t\n")
 	if isBlank(text) {

@@ -31,11 +31,13 @@ func (r *reader) checkHeader(l layout) error {
 	line, names := l.header.line, l.header.cells
 	for column, name := range names {
 		if kind := cmp.Or(kindOfData(name), recursBelow(l, column)); kind != "" {
+			example := "--columns " + exampleNames(width(names))
 			ifHeader := fmt.Sprintf("if this line is the header, add --header-line %d", line)
 			if len(l.titles) > 0 {
+				example += fmt.Sprintf(", and if line %d is a title, also add --header-line %[1]d", l.titles[len(l.titles)-1].line)
 				ifHeader = fmt.Sprintf("otherwise name its header, as in --header-line %d or --header-line %d", l.titles[0].line, line)
 			}
-			return errorAt(line, fmt.Sprintf("if the table has no header, name its columns, as in --columns %s; %s", exampleNames(width(names)), ifHeader),
+			return errorAt(line, fmt.Sprintf("if the table has no header, name its columns, as in %s; %s", example, ifHeader),
 				"the first row may be data and not a header, because it has %s: %s", kind, quote(name))
 		}
 	}

@@ -31,7 +31,10 @@ func (r *reader) readJSON(text *spool.Spool, format Format) error {
 	j := &jsonText{r: r, text: text, line: 1}
 	s := j.open(0, text.Size())
 	var err error
-	if kind, _ := s.peek(); format == JSON && kind == '[' && !r.isValuePerLine(text) {
+	// In a file that is called JSON, an array in each line is more likely a page of rows than a row, so readArray refuses it.
+	isCalledJSON := r.opts.Format == JSON || strings.HasSuffix(r.opts.Name, ".json")
+	kind, _ := s.peek()
+	if mayBeArray := format == JSON && kind == '['; mayBeArray && (isCalledJSON || !r.isValuePerLine(text)) {
 		err = j.readArray(s)
 	} else {
 		r.file.Format = JSONLines
@@ -76,7 +79,7 @@ func (j *jsonText) readArray(s *jsonStream) error {
 	if _, err := s.token(); err != nil {
 		return unlessEOF(err)
 	}
-	return errorAt(j.lineOf(start), "put all rows into one array; if each array is a row, add --format jsonl", "more JSON follows the array")
+	return errorAt(j.lineOf(start), "put all rows into one array, as with jq -s add; if each array is a row, add --format jsonl", "more JSON follows the array")
 }
 
 func (j *jsonText) readSequence(s *jsonStream) error {

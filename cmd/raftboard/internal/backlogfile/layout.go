@@ -26,6 +26,7 @@ var sepLine = lazyregexp.New(`^"?(?i:sep)=([\t!#-~])"?[,;\t ]*\n`)
 type layout struct {
 	dialect
 	isSheet  bool
+	from     int // the line at which the reading began
 	titles   []record
 	header   record   // empty if the table has none
 	names    []string // Options.Columns, or else the header's cells; nil if the table is empty
@@ -107,7 +108,7 @@ func delimiterWord(delimiter byte) string {
 func (r *reader) textLayout(text *spool.Spool, from place, delimiter byte, quoting Quoting) layout {
 	with := func(d dialect) layout {
 		l := r.layoutOf(r.recordsOf(text, from, d), false)
-		l.dialect = d
+		l.dialect, l.from = d, from.line
 		return l
 	}
 	if delimiter == '|' && quoting != QuotingStandard {
@@ -123,7 +124,13 @@ func (r *reader) textLayout(text *spool.Spool, from place, delimiter byte, quoti
 }
 
 func (l layout) hasMarkdownRule() bool {
-	return l.header.cells != nil && len(l.rows.ahead) > 0 && isMarkdownRule(l.rows.ahead[0].cells)
+	if l.header.cells == nil || len(l.rows.ahead) == 0 {
+		return false
+	}
+	// One hyphen is enough if the line begins with a bar. Otherwise it may stand for an empty cell.
+	cells := l.rows.ahead[0].cells
+	hasText := slices.ContainsFunc(cells, func(cell string) bool { return cell != "-" && !ruleCell.MatchString(cell) })
+	return isMarkdownRule(cells) || cells[0] == "" && !hasText
 }
 
 // ruleCell is a constant: it matches a cell in the line below the header of a Markdown table.

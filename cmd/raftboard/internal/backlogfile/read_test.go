@@ -60,6 +60,7 @@ func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
 		"quoted semicolons":  "\"id\";\"name\";\"n\"\n\"007\";Zoë;1\nb;x, y;2",
 		"tabs":               "id\tname\tn\n007\tZoë\t1\nb\tx, y\t2\n",
 		"Markdown":           "| id | name | n |\n|---|:--|--:|\n| 007 | Zoë | 1 |\n| b | x, y | 2 |\n",
+		"short hyphens":      "| id | name | n |\n|-|:-| - |\n| 007 | Zoë | 1 |\n| b | x, y | 2 |\n",
 		"sep line":           "sep=:\nid:name:n\n007:Zoë:1\nb:x, y:2\n",
 		"title":              "Backlog\n" + plain,
 		"padded title":       "Backlog,,\nExported,today,\n,,\n" + plain,
@@ -146,6 +147,9 @@ func goodFiles() []example {
 		{text: "id;t\na;x\n", key: "c/{@row}", opts: Options{Name: "a.tsv"}, want: `2 c/1 {"id":"a","t":"x"} | line 1 names the columns: "id, t"`},
 		{text: "t\na,x\nb,y\n", key: "c/{@row}", opts: Options{Name: "a.tsv"}, want: `2 c/1 {"t":"a,x"} | 3 c/2 {"t":"b,y"} | line 1 names the columns: "t"`},
 		{text: "id,t \na, x \n", want: `2 c/a {"id":"a","t":" x "}`},
+		{text: "|id|t|\n|--|--|\n|-|-|\n", key: "c/x{id}", want: `3 c/x- {"id":"-","t":"-"}`},
+		{text: "sep=;\nx;y\na;1\n", opts: Options{Columns: []string{"id", "n"}, HeaderLine: 1}, want: `3 c/a {"id":"a","n":"1"}`},
+		{text: "[1]\n[2]\n", key: "c/{@row}", opts: Options{Name: "a.json", Format: JSONLines}, want: `1 c/1 [1] | 2 c/2 [2]`},
 		{text: "id|t\n-|-\n", key: "c/x{id}", opts: table, want: `2 c/x- {"id":"-","t":"-"}`},
 		{text: "id,t\na,\"1\r2\r3\r4\"\n", want: `2 c/a {"id":"a","t":"1\r2\r3\r4"}`},
 		{text: "\ufeffid,t\na,1\n\ufeff\"id\",T\nb,2\nTotal,3\n", opts: Options{StrayRows: StraySkip},
@@ -253,6 +257,10 @@ func badFiles() []example {
 		{text: "images/cat.jpg,cat\nimages/dog.jpg,dog\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has an address"},
 		{text: "ann,open\nbob,done\ncy,open\n", key: "c/{@row}", opts: table, want: "line 1: the first row may be data and not a header, because it has the same cell as line 3"},
 		{text: "| id |\n|--|\n| a |\n\n| k |\n|--|\n", want: "line 6: a second Markdown table"},
+		{text: "| id |\n|-|\n| a |\n\n| k |\n|-|\n", want: "line 6: a second Markdown table"},
+		{text: "Title\n\na,1\nb,2\n", opts: Options{Columns: []string{"id", "n"}, HeaderLine: 2}, want: "line 2: --header-line names a blank line"},
+		{text: "[{},{}]\n[{}]\n", key: "c/{@row}", opts: Options{Name: "a.json"}, want: "line 2: more JSON follows the array"},
+		{text: "[{},{}]\n[{}]\n", key: "c/{@row}", opts: Options{Format: JSON}, want: "line 2: more JSON follows the array"},
 		{text: "id\na\n", opts: Options{HeaderLine: 3}, want: "the input ends above line 3"},
 		{text: "id\na\n", opts: Options{HeaderLine: 9}, want: "the input ends above line 9"},
 		{text: "id\na\n\na\n", want: "line 4: the key c/a is also the key of line 2"},
@@ -313,6 +321,21 @@ func TestAFaultIsReportedWithItsLineAndANextStep(t *testing.T) {
 		var fault *Error
 		if _, err := e.read(t); !errors.As(err, &fault) || !strings.HasPrefix(err.Error(), e.want) || fault.Hint == "" {
 			t.Errorf("%.60q: got %v, want %s", e.text, err, e.want)
+		}
+	}
+}
+
+func TestAHintNamesARemedyThatSuitsTheFile(t *testing.T) {
+	for _, e := range []example{
+		{text: "| id |\n|--|\n| a|b |\n", want: `write \| for`},
+		{text: "Title\n\na,1\nb,2\n", key: "c/{@row}", opts: Options{Format: CSV}, want: "--columns a,b, and if line 1 is a title, also add --header-line 1;"},
+		{text: "id,t\na,caf\xe9\nb,\xc3\xa9\n", want: "--encoding windows-1252"},
+		{text: "id,t\na,café\nb,caf\xe9\n", want: "line 2 is UTF-8"},
+		{text: "\ufeffid,t\nb,caf\xe9\n", opts: Options{Encoding: "windows-1252"}, want: "line 1 is UTF-8"},
+	} {
+		_, err := e.read(t)
+		if fault, is := errors.AsType[*Error](err); !is || !strings.Contains(fault.Hint, e.want) {
+			t.Errorf("%q: %#v, want a hint with %s", e.text, err, e.want)
 		}
 	}
 }

@@ -57,6 +57,7 @@ func (s *sheetRecords) next() (record, error) {
 // readSheet reads the rows of a sheet as a table.
 func (r *reader) readSheet(rows *sheetRecords) error {
 	l := r.layoutOf(rows, true)
+	l.from = r.opts.HeaderLine
 	// A sheet stores no empty cells, so a column without a name may be missing from the header.
 	if l.names != nil && r.opts.Columns == nil {
 		l.names = append(l.names, make([]string, max(0, rows.columns-len(l.names)))...)

@@ -26,6 +26,9 @@ func (r *reader) readTable(l layout) error {
 		return errorAt(0, "correct --header-line", "the input ends above line %d", r.opts.HeaderLine)
 	case l.names == nil:
 		return nil
+	case r.opts.Columns != nil && l.header.line > l.from: // the names would replace the next line, which may be a row
+		return errorAt(l.from, "name the line that --columns replaces, which is the header or the end of a title; if there is neither, leave out --header-line",
+			"--header-line names a blank line")
 	}
 	t := &table{r: r, layout: l, width: width(l.names)}
 	t.names = slices.Clone(l.names)
@@ -34,8 +37,9 @@ func (r *reader) readTable(l layout) error {
 		return err
 	}
 	t.members = r.memberNames(t.names)
+	var rule record
 	if t.markdown {
-		_, _ = l.rows.next() // the line of hyphens, which the layout has seen
+		rule, _ = l.rows.next() // the line of hyphens, which the layout has seen
 	}
 	// A program that puts the header in quotes also does so with the cells that need it.
 	quotes := quoteEvidence{delimiter: l.delimiter, columns: len(t.names), settled: r.opts.Quoting != "" || l.header.quotes.around}
@@ -47,7 +51,7 @@ func (r *reader) readTable(l layout) error {
 			break
 		}
 		quotes.add(rec)
-		if t.markdown && isMarkdownRule(rec.cells) {
+		if t.markdown && (isMarkdownRule(rec.cells) || slices.Equal(rec.cells, rule.cells)) {
 			return errorAt(rec.line, "put each table into a file of its own", "a second Markdown table begins above this line")
 		}
 		if err := t.readRow(rec, isFirst); err != nil {
@@ -154,6 +158,8 @@ func (t *table) longRowHint() string {
 	switch {
 	case t.isSheet:
 		return "give --columns a name for each column"
+	case t.markdown:
+		return `write \| for a | inside a cell`
 	case len(t.names) == 1:
 		return "if the file has one column, add --delimiter none; otherwise " + quoteIt + ", or name the header with --header-line"
 	}

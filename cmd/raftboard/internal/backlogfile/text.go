@@ -3,6 +3,7 @@ package backlogfile
 import (
 	"bufio"
 	"bytes"
+	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
@@ -69,7 +70,7 @@ func decode(out io.Writer, raw *io.SectionReader, label string) (lineEnds int, _
 			tidy = appendWithoutCRLF(tidy[:0], piece)
 			piece = tidy
 		}
-		if err := checkPiece(piece, enc, lineEnds); err != nil {
+		if err := checkPiece(piece, enc, lineEnds, raw); err != nil {
 			return 0, err
 		}
 		lineEnds += bytes.Count(piece, []byte("\n"))
@@ -114,7 +115,7 @@ func appendWithoutCRLF(out, text []byte) []byte {
 }
 
 // checkPiece refuses what was no text in its encoding.
-func checkPiece(piece []byte, enc encoding.Encoding, linesAbove int) error {
+func checkPiece(piece []byte, enc encoding.Encoding, linesAbove int, raw *io.SectionReader) error {
 	at := -1
 	if enc != unicode.UTF8 {
 		at = bytes.IndexRune(piece, utf8.RuneError) // the decoders put this character for what they cannot read
@@ -122,7 +123,7 @@ func checkPiece(piece []byte, enc encoding.Encoding, linesAbove int) error {
 		at, _, _ = encoding.UTF8Validator.Transform(make([]byte, len(piece)), piece, true)
 	}
 	if at >= 0 {
-		return errorAt(linesAbove+lineAt(string(piece), at), encodingHint+"; give a PDF or a picture to --attach", "the text is not valid %v", enc)
+		return errorAt(linesAbove+lineAt(string(piece), at), encodingAdvice(raw)+"; give a PDF or a picture to --attach", "the text is not valid %v", enc)
 	}
 	if at := bytes.IndexByte(piece, 0); at >= 0 {
 		advice := hint.Local.Choose(`if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`,
@@ -130,6 +131,17 @@ func checkPiece(piece []byte, enc encoding.Encoding, linesAbove int) error {
 		return errorAt(linesAbove+lineAt(string(piece), at), "for UTF-16 without a byte order mark, add --encoding utf-16le; "+advice, "the text has a NUL byte")
 	}
 	return nil
+}
+
+// encodingAdvice is the hint for a text that cannot be decoded. No --encoding suits one that begins as UTF-8 and goes on otherwise.
+func encodingAdvice(raw *io.SectionReader) string {
+	lines := bufio.NewScanner(io.NewSectionReader(raw, 0, raw.Size()))
+	for line := 1; lines.Scan() && utf8.Valid(lines.Bytes()); line++ {
+		if isASCII := utf8.RuneCount(lines.Bytes()) == len(lines.Bytes()); !isASCII {
+			return fmt.Sprintf("line %d is UTF-8, so correct the lines that are not; --encoding suits only a file that is all in one encoding", line)
+		}
+	}
+	return encodingHint
 }
 
 // headOf returns enough of an input to tell its kind. If the disk fails, a later read reports that.

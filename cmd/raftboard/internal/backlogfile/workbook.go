@@ -142,7 +142,8 @@ func (r *reader) chooseSheet(book *excelize.File, survey *bookSurvey) (chosen *s
 	var filled, hidden []string
 	var surveys []*sheetSurvey // of filled
 	for _, name := range names {
-		if visible, _ := book.GetSheetVisible(name); !visible {
+		// The library fails for a name that is too long. Such a sheet must not be left out as hidden.
+		if visible, err := book.GetSheetVisible(name); err == nil && !visible {
 			hidden = append(hidden, name)
 			continue
 		}

@@ -69,6 +69,13 @@ func withHiddenSheet(book *excelize.File) error {
 	return errors.Join(err, book.SetSheetCol("Secret", "A1", &[]any{"x", "secret"}), book.SetSheetVisible("Secret", false))
 }
 
+// withLongSheet gives a second sheet a longer name than a spreadsheet allows, as scripts do.
+func withLongSheet(book *excelize.File) error {
+	err := errors.Join(withHiddenSheet(book), book.SetSheetVisible("Secret", true))
+	book.WorkBook.Sheets.Sheet[1].Name = strings.Repeat("n", 32)
+	return err
+}
+
 func emptied(book *excelize.File) error {
 	return errors.Join(book.RemoveCol(sheet, "B"), book.RemoveCol(sheet, "A"))
 }
@@ -237,6 +244,8 @@ func TestAWorkbookGivesTheRowsOfOneSheetOrNamesTheCause(t *testing.T) {
 		{text: workbook(t, "", headerX+`<row><c s="x"><v>1</v></c></row>`), want: "the workbook is cut off or damaged"},
 		{text: edited(t, "t", withHiddenSheet), opts: Options{Sheet: "Secret"}, want: `2 {"x":"secret"}`},
 		{text: edited(t, "t", edits(withHiddenSheet, withCell("B3", "u"))), want: `2 {"id":"a","x":"t"} | 3 {"id":"b","x":"u"}`},
+		{text: edited(t, "t", withLongSheet), want: "the workbook has data in several sheets"},
+		{text: edited(t, "t", withTitle), opts: Options{Columns: []string{"x", "y"}, HeaderLine: 2}, want: "line 2: --header-line names a blank line"},
 		{text: edited(t, "t", edits(withHiddenSheet, emptied)), want: `no visible sheet has data; hidden are "Secret"`},
 		{text: whole[:len(whole)-30], want: "the workbook is cut off or damaged"},
 		{opts: Options{Name: "a.xlsx"}, want: "the workbook is cut off or damaged"},
