@@ -79,7 +79,7 @@ func (f *fromFlags) declareShared(fs *pflag.FlagSet) {
 	fs.Func("delimiter", "split columns at this `character`; tab means a tab, and none a single column (default: detected)", f.setDelimiter)
 	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "how to read quotes: standard if they enclose cells, none if they are text (default: detected)")
 	fs.BoolVar(&f.read.PadRows, "pad-rows", false, "give a row with fewer cells than the header empty ones at its end")
-	fs.StringVar((*string)(&f.read.StrayRows), "stray-rows", "", "skip or keep the rows that repeat the header, or look like units or totals (default: refuse the file)")
+	fs.StringVar((*string)(&f.read.StrayRows), "stray-rows", "", "skip or keep the rows that repeat the header, or look like an underline, units or totals (default: refuse the file)")
 	fs.StringVar(&f.read.Sheet, "sheet", "", "read the workbook's sheet of this `name` (default: the only one with data)")
 	fs.BoolVar(&f.read.FillMerged, "fill-merged", false, "give every cell of a workbook's merged range the range's value")
 	fs.BoolVar(&f.read.Links, "links", false, "add the address of each hyperlink in a workbook as the field COLUMN_link")

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// StrayRows says what becomes of a row that may be no data: a repeated header, a row of units or a row of totals.
+// StrayRows says what becomes of a row that may be no data: a repeated header, a line below the header, a row of units or a row of totals.
 // Without it, such a row is refused.
 type StrayRows string
 
@@ -24,6 +24,8 @@ func (t *table) skipsStray(rec record, isFirst bool) (bool, error) {
 	switch below := t.rows.peek(1); {
 	case repeatsNames(rec.cells, t.names):
 		looks = "repeats the names of the columns"
+	case isFirst && !t.markdown && isUnderline(rec.cells):
+		looks = "looks like a line below the header"
 	case isFirst && len(below) == 1 && isUnitsAbove(rec.cells, below[0].cells):
 		looks = "looks like units"
 	case !isFirst && len(below) == 0 && isTotals(rec.cells):
@@ -46,6 +48,12 @@ func repeatsNames(cells, names []string) bool {
 		}
 		return strings.EqualFold(strings.TrimSpace(cell), strings.TrimSpace(name))
 	})
+}
+
+// isUnderline tells whether a row has only hyphens, as database shells print them, and the colons that Markdown may add.
+func isUnderline(cells []string) bool {
+	text := strings.Join(cells, "")
+	return strings.Contains(text, "-") && strings.Trim(text, "-: ") == ""
 }
 
 // isUnitsAbove tells whether a row has no label in its first cell, unlike the row below it, and otherwise has text only above numbers.
