@@ -13,6 +13,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"
 	"raftboard/internal/system/concurrent"
@@ -341,6 +342,11 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 		said += "\nsaved as partial work on " + claim.Key
 	}
 	r, err := box.w.append(ctx, in.Key, jsonString(in.Content), opts)
+	// The board compares only the content. But "Approved." is another finding under another summary.
+	if r.GetDuplicateOf() != "" && box.repeated(ctx, r).GetSummary() != in.Summary {
+		opts.Unique = false
+		r, err = box.w.append(WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), in.Key, jsonString(in.Content), opts)
+	}
 	if r.GetLate() {
 		said += "; your claim has ended, so stop working on it"
 	}
@@ -349,6 +355,16 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 		seen.Text += box.uncitedInItem(ctx, in, r)
 	}
 	return seen, err
+}
+
+// repeated returns the entry that a duplicate has repeated, or nil if that cannot be read.
+func (t toolbox) repeated(ctx context.Context, duplicate *boardpb.Result) *boardpb.Entry {
+	// It is the newest version below the next one.
+	page, _, _ := t.b.History(ctx, duplicate.Key, 1, duplicate.Version+1, ReadOptions{})
+	if len(page.GetEntries()) == 0 {
+		return nil
+	}
+	return page.Entries[0]
 }
 
 // written tells what became of a write, and the reference to hand over instead of the content.

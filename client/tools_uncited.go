@@ -29,16 +29,14 @@ func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
 }
 
 // uncitedInItem is uncited for bb_append. If the board has dropped the entry as a duplicate, only the citations of the
-// earlier entry count, which below level 7 may be others.
+// earlier entry count.
 func (t toolbox) uncitedInItem(ctx context.Context, in writeInput, r *boardpb.Result) string {
 	w := modeltext.Written{Text: in.text(), Cites: in.Cites, Own: fmt.Sprintf("%s@%d", r.Key, r.Version), Mend: modeltext.AppendAgain}
 	if r.DuplicateOf != "" {
-		// r names the earlier entry. Read it as the one newest version below r.Version+1.
-		earlier, _, _ := t.b.History(ctx, r.Key, 1, r.Version+1, ReadOptions{})
-		if len(earlier.GetEntries()) > 0 {
+		if earlier := t.repeated(ctx, r); earlier != nil {
 			// The citations of this write were dropped with it, so they count only as mentions.
 			w.Text += " " + strings.Join(in.Cites, " ")
-			w.Cites = earlier.Entries[0].Cites
+			w.Cites = earlier.Cites
 		}
 	}
 	return t.uncited(ctx, w)

@@ -38,7 +38,7 @@ type AppendOptions struct {
 	Fence      *boardpb.LeaseRef
 	Cites      []string
 	Summary    string
-	Unique     bool // an item that is there already is not added again unless its Summary, Source or Cites differ, Result.DuplicateOf names it; refused unless the namespace is unique
+	Unique     bool // an item that is there already is not added again, Result.DuplicateOf names it; refused unless the namespace is unique
 
 	Attachments []*boardpb.Attachment // from Board.Upload
 }

@@ -258,11 +258,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 		}
 	}
 	if w.unique && space.Unique {
-		remarks := state.Remarks{Summary: w.summary, Source: w.source, Cites: cites}
-		if duplicatesIgnoreRemarks(x) {
-			remarks = state.Remarks{}
-		}
-		if same := x.SameItemWith(w.key, w.value, w.files, remarks); same != nil {
+		if same := x.SameItemWith(w.key, w.value, w.files); same != nil {
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: w.key, Version: same.Version, DuplicateOf: refOf(w.key, same.Version)}
 		}
 	}

@@ -9,6 +9,3 @@ func resumedWaitsNeedNoRoom(x *state.Txn) bool { return !x.AtLevel(state.Level7)
 
 // reviewsHaveNoDefaultLimit tells whether a board without max_rounds lets jobs send a result back without end.
 func reviewsHaveNoDefaultLimit(b withSettings) bool { return !b.AtLevel(state.Level7) }
-
-// duplicatesIgnoreRemarks tells whether a unique append of an equal value is dropped although it has another summary, source or citations.
-func duplicatesIgnoreRemarks(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

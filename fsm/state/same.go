@@ -3,8 +3,6 @@ package state
 import (
 	"bytes"
 	"hash/maphash"
-	"slices"
-	"strings"
 
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
@@ -15,27 +13,13 @@ import (
 // it is first asked for: an answer compares the bytes, so the hash decides nothing.
 type sameIndex struct {
 	upto     uint64              // the newest version it knows
-	versions map[uint64][]uint64 // by hash of the value, and again with its remarks, since many items may share a value
+	versions map[uint64][]uint64 // by hash of the value
 	size     int
 }
 
-// Remarks are what a writer says about a value.
-type Remarks struct {
-	Summary, Source string
-	Cites           []string
-}
-
-func remarksOf(e *boardpb.Entry) Remarks { return Remarks{e.Summary, e.Source, e.Cites} }
-
-func (r Remarks) equal(o Remarks) bool {
-	return r.Summary == o.Summary && r.Source == o.Source && slices.Equal(r.Cites, o.Cites)
-}
-
-func (r Remarks) isEmpty() bool { return r.equal(Remarks{}) }
-
-// SameItemWith returns the newest current item of an append key with that value and these files, or nil. Unless the
-// remarks are empty, it must have those too. What was invalidated does not count.
-func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment, remarks Remarks) *boardpb.Entry {
+// SameItemWith returns the newest current item of an append key with that value and these files, or nil. What was
+// invalidated does not count.
+func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment) *boardpb.Entry {
 	b := x.b
 	current := currentOf(b.space(key), x.Key(key))
 	if len(current) == 0 {
@@ -46,9 +30,7 @@ func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment
 	oldest := current[0].Version
 	is := func(p *packed) bool {
 		e := p.entry()
-		hasContent := bytes.Equal(e.Value, value) && filelist.Same(e.Attachments, files)
-		hasRemarks := remarks.isEmpty() || remarks.equal(remarksOf(e))
-		return hasContent && hasRemarks && x.Invalidation(EntryRef(e)) == nil
+		return bytes.Equal(e.Value, value) && filelist.Same(e.Attachments, files) && x.Invalidation(EntryRef(e)) == nil
 	}
 	for i := len(current) - 1; i >= 0 && current[i].Version > s.upto; i-- { // of this very transaction
 		if is(current[i]) {
@@ -59,7 +41,7 @@ func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment
 	if x.s.storeTakes(len(value)) {
 		hash = uint64(values.Checksum(value))
 	}
-	found := s.versions[hash+b.hashOfFiles(files)+b.hashOfRemarks(remarks)]
+	found := s.versions[hash+b.hashOfFiles(files)]
 	for i := len(found) - 1; i >= 0 && found[i] >= oldest; i-- {
 		if e := current[FindVersion(current, found[i])]; is(e) {
 			return e.entry()
@@ -85,14 +67,6 @@ func (b *board) hashOfFiles(files []*boardpb.Attachment) (hash uint64) {
 	return hash
 }
 
-// hashOfRemarks is 0 for none.
-func (b *board) hashOfRemarks(r Remarks) uint64 {
-	if r.isEmpty() {
-		return 0
-	}
-	return maphash.Comparable(b.seed, [...]string{r.Summary, r.Source, strings.Join(r.Cites, " ")})
-}
-
 // sameOf brings the index of a key up to what is committed. One that mostly knows versions
 // which are gone is made again.
 func (b *board) sameOf(key string, k *Key) *sameIndex {
@@ -115,11 +89,6 @@ func (b *board) sameOf(key string, k *Key) *sameIndex {
 	for _, p := range versions[first:] {
 		h := b.hashOfValue(p) + b.hashOfFiles(p.attachments())
 		s.versions[h] = append(s.versions[h], p.Version)
-		var header boardpb.Entry
-		p.readHeader(&header)
-		if more := b.hashOfRemarks(remarksOf(&header)); more != 0 {
-			s.versions[h+more] = append(s.versions[h+more], p.Version)
-		}
 		s.upto = p.Version
 		s.size++
 	}

@@ -173,7 +173,7 @@ export class Board {
     return this.#write("PUT", `keys/${key}`, value, options, { if_version: options.ifVersion ?? 0 });
   }
 
-  /** Adds an entry to a key. With `unique`, a value that it has is added again only with another summary, source or citations. */
+  /** Adds an entry to a key. With `unique`, a value that it already has is not added again. */
   async append(key: string, value: unknown, options: api.WriteOptions & { unique?: boolean } = {}): Promise<api.Written> {
     refuseUnknownOptions("append", options);
     return this.#write("POST", `append/${key}`, value, options, { unique: options.unique });

@@ -53,9 +53,9 @@ func TestAModelThatFollowsTheNoteHearsWhenItsSourceFalls(t *testing.T) {
 		bob.find("findings/a", "slow")
 		const write = `bb_append {"key":"findings/c","summary":"s","content":"%s findings/a@1",%s}`
 		cites := ann.call("ok", `"cites":\[.*\]`, write, "By", `"cites":[]`)
-		ann.call("ok", `^nothing was added.*Not cited: findings/a@1`, write, "By", `"cites":[]`)
-		ann.call("ok", `^findings/c@2 — s$`, write, "By", cites)
-		ann.call("ok", `^nothing was added[^\n]*$`, write, "By", cites)
+		ann.call("ok", `^nothing was added.*Not cited: findings/a@1.*reworded`, write, "By", cites)
+		ann.call("ok", `^findings/c@2 — s$`, write, "From", cites)
+		ann.call("ok", `^nothing was added[^\n]*$`, write, "From", cites)
 		must(bob.Client.Board("").Invalidate(t.Context(), "findings/a@1", "wrong"))
 		ann.call("ok", `News: .*used in findings/c@2`, `bb_list`)
 	})

@@ -22,7 +22,7 @@ var longWord = lazyregexp.New(`\w(?:[\w./:@-]*\w)?`)
 var refShape = lazyregexp.New(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
 
 // AppendAgain tells a model how to add citations to an appended item. It must reword the content,
-// or a board below level 7 would take it for a duplicate.
+// or the board would take it for a duplicate.
 const AppendAgain = "call bb_append again with reworded content"
 
 // Written is a text that a model has stored.

@@ -113,8 +113,7 @@ class KeyCalls(Client):
     ) -> Result:
         """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`.
 
-        With `unique`, nothing is added if the key has an equal value, unless it comes with another summary, source
-        or citations. The key must be in a unique namespace for that.
+        With `unique`, nothing is added if the key has an equal item. The key must be in a unique namespace for that.
         """
         if unique:
             await self._require_unique(key)

@@ -135,7 +135,7 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 	lease.DeclareClaim(c.Flags())
 	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
-	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value, unless --summary, --source or --cite differ; the key must be in a unique namespace, such as findings/*")
+	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; the key must be in a unique namespace, such as findings/*")
 	backlog.AddAppendFrom(c, a.g, a.console, a.remote, func() *boardpb.Append {
 		return &boardpb.Append{Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}
 	})
