@@ -302,7 +302,7 @@ func (s jobStep) notStored(ctx context.Context, result []byte, cause error) erro
 		cause = &Error{Result: &boardpb.Result{Code: r.Code, Key: r.Key, Got: r.Got, Limit: r.Limit, Message: r.Message, Hint: s.adviseOnSize(ctx, result)}}
 	}
 	err := fmt.Errorf("the result of the step %q was not stored: %w", s.name, cause)
-	if s.lacksRoom(cause) {
+	if errors.Is(cause, ErrTooLarge) || errors.Is(cause, ErrLimitBoardBytes) {
 		err = s.keep(ctx, result, err)
 	}
 	return s.markRefusal(err)

@@ -27,11 +27,6 @@ func (s jobStep) noteOf(value []byte) *boardpb.StepValue {
 
 func (s jobStep) noteName() string { return steps.KeptPrefix + kept.Hash(s.name) }
 
-// lacksRoom tells whether the board has refused a step for its size. Outside a worker, a step waits on a full board instead.
-func (s jobStep) lacksRoom(err error) bool {
-	return errors.Is(err, ErrTooLarge) || errors.Is(err, ErrLimitBoardBytes) && s.loop.worker != nil
-}
-
 // keep saves a value that the board has refused. It returns cause, with the place of the value in front.
 func (s jobStep) keep(ctx context.Context, value []byte, cause error) error {
 	place := s.keptAt()

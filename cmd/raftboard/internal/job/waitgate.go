@@ -39,6 +39,9 @@ const (
 	// kindSleep begins with kindWait, so a sleep also counts as a wait.
 	kindCall, kindWait, kindSleep = "call-", "wait-", "wait-sleep-"
 
+	// kindPark is a step that is about to park its item. It holds calls back as a wait does.
+	kindPark = "park-"
+
 	lookAtGateEvery = 10 * time.Millisecond
 )
 
@@ -82,8 +85,10 @@ func pollUntil(ctx context.Context, done func() bool) error {
 	return nil
 }
 
-// Waits tells that a wait is under way, or has ended the job.
-func (d StepDir) Waits() bool { return d.announced(kindWait) > 0 || d.IsEnded() }
+// Waits tells that a wait is under way or has ended the job, or that a step is about to park the item.
+func (d StepDir) Waits() bool {
+	return d.announced(kindWait) > 0 || d.announced(kindPark) > 0 || d.IsEnded()
+}
 
 // PassGate is called by a step or a post. It returns once no wait is under way, and no wait goes to the board until
 // leave is called.
@@ -107,6 +112,18 @@ func (d StepDir) PassGate(ctx context.Context) (leave func(), err error) {
 // AwaitCalls returns once no step or post is under way.
 func (d StepDir) AwaitCalls(ctx context.Context) error {
 	return pollUntil(ctx, func() bool { return d.announced(kindCall) == 0 })
+}
+
+// CloseGateToPark gives the other steps their time to finish, because a parked item stores none. No step begins until open is called.
+func (d StepDir) CloseGateToPark(ctx context.Context) (open func()) {
+	if d == NoDir || InStep() { // the enclosing step cannot finish before this one
+		return func() {}
+	}
+	open, _ = d.announce(kindPark) // without the file, new steps may begin, but the wait has a deadline anyway
+	ctx, cancel := context.WithTimeout(ctx, steps.Grace)
+	defer cancel()
+	_ = d.AwaitCalls(ctx) // a step that takes longer says itself that it was not stored
+	return open
 }
 
 // CloseGate is called by a wait. It returns once no step, post or other wait is under way, and none begins until open is called. sleeps

@@ -160,6 +160,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 			err = keepUnfitStep(loop.Board(), held.Key, name, printed, err)
 		}
 		park.Reason = a.g.Mask(err.Error())
+		defer job.OwnStepDir().CloseGateToPark(ctx)()
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: errors.Join(err, notParked).Error()}
 	} else if errors.Is(err, steps.ErrRepeated) {
