@@ -206,7 +206,7 @@ func (l *Lease) mayHaveEnded(err error) bool {
 
 // notCompleted ends an attempt whose completion was refused or got no answer.
 func (w *worker) notCompleted(lease *Lease, done Done, err error) Attempt {
-	if lacksRoom := errors.Is(err, ErrLimitBoardBytes) || blameless(err); lacksRoom {
+	if mayPass := errors.Is(err, ErrLimitBoardBytes) || errors.Is(err, ErrUnavailable) || blameless(err); mayPass {
 		err = lease.keepRefused(done, err)
 	}
 	switch {

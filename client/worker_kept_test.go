@@ -72,3 +72,26 @@ func TestAResultThatFindsNoRoomIsStoredLaterWithoutItsJob(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerThatStopsInAnOutageKeepsItsResult(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		b, runs := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), 0
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		job := func(context.Context, *client.Lease) (client.Done, error) {
+			if runs++; runs == 1 {
+				b.cluster.Kill(0)
+				stop()
+			}
+			return client.Done{Result: []byte("7")}, nil
+		}
+		_ = b.Work(ctx, client.WorkOptions{Pattern: "jobs/*"}, job)
+		b.cluster.Restart(0)
+		b.cluster.WaitReady()
+		mustBe(t, b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, job), nil)
+		got, _, err := b.Get(t.Context(), "jobs/a", client.ReadOptions{})
+		if runs != 1 || string(got.GetEntry().GetValue()) != "7" {
+			t.Errorf("after %d runs, the item is %v (%v)", runs, got, err)
+		}
+	})
+}

@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+import threading
 
 import pytest
 
@@ -42,6 +43,23 @@ def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_
     (row,) = board.results("claims/*")
     assert (row.result == result, runs) == (True, ["claims/a"])
     assert not list(tmp_path.glob("raftboard-kept-*/*"))
+
+
+@pytest.mark.parametrize("how", ["alone", "batch"])
+def test_a_worker_that_stops_in_an_outage_keeps_its_result(board, connect, relay, how):
+    def job(_):
+        relay.cut_off = True
+        stop.set()
+        return "paid"
+
+    stop, worker = threading.Event(), connect(url=relay.url, timeout=1)
+    board.post("claims/a", 1)
+    if how == "batch":
+        worker.work_batch("claims/*", lambda leases: [job(*leases)], size=2, stop=stop, ttl=2)
+    else:
+        worker.work("claims/*", job, stop=stop, ttl=2)
+    board.work("claims/*", lambda _: "paid again", until_empty=True)
+    assert [row.result for row in board.results("claims/*")] == ["paid"]
 
 
 def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure, tmp_path):

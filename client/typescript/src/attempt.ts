@@ -218,7 +218,7 @@ export class Attempt {
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
     } catch (error) {
-      if (!(error instanceof Permanent || error instanceof StopWork)) throw error;
+      if (!(error instanceof Permanent || error instanceof StopWork || isTransient(error))) throw error;
       const kept = new KeptOutput(this.lease.session, this.lease.grant);
       await kept.keep(result, this.#outputDir).catch((cause) => {
         if (cause instanceof StopWork) throw cause;
@@ -262,7 +262,7 @@ export class Attempt {
   }
 
   /** Says where an output is kept. The place comes first in a reason, because the board cuts a long one. */
-  #namingPlace(kept: KeptOutput, error: Error): unknown {
+  #namingPlace(kept: KeptOutput, error: unknown): unknown {
     this.lease.keepsOutput = true;
     if (error instanceof Permanent)
       return this.lease.rejected(new Permanent(`${kept.place.where}; ${error.message}`, { cause: error.cause }));

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
-import type { Job } from "raftboard";
-import { freshBoard, resultsOf, startNode } from "./nodes.js";
+import { connect, type Job } from "raftboard";
+import { freshBoard, resultsOf, startNode, startRelay } from "./nodes.js";
 
 const node = await startNode();
 const draining = { untilEmpty: true, handleSignals: false };
@@ -45,6 +45,21 @@ test("a result that has met a full board is stored without another run", async (
   await set("max_board_bytes=10MiB");
   await work();
   assert.deepEqual(await stored(), [100_000, 1, 1]);
+});
+
+test("a worker that stops in an outage keeps its result", async (t) => {
+  const { board, options } = await freshBoard(node);
+  await board.post("claims/a", 1);
+  const stop = new AbortController();
+  const relay = await startRelay(t, node, (route) => route === "complete" && "refuse");
+  const job = () => {
+    stop.abort();
+    return "paid";
+  };
+  const worker = await connect({ ...options, url: relay.url, timeoutMs: 1000 });
+  await worker.work("claims/*", job, { handleSignals: false, signal: stop.signal, ttlMs: 2000 });
+  await board.work("claims/*", () => "paid again", draining);
+  assert.equal((await resultsOf(board))[0]?.result, "paid");
 });
 
 test("the job runs again if its output is still too large, or a prerequisite was done again", async () => {

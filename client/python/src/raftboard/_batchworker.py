@@ -23,7 +23,7 @@ from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
 from ._holding import Hold, warn_of_inputs
 from ._job_context import writes_under
 from ._jobagent import as_agent
-from ._jobfiles import excusing_full_disk, share_patience
+from ._jobfiles import excusing_full_disk, keep_unanswered, share_patience
 from ._lease import AsyncLease
 from ._records import Object
 from ._retrying import outlook
@@ -199,12 +199,15 @@ class BatchWorker(BaseWorker[BatchClaim]):
         try:
             await self._finish(claim, leases, outcomes, shared)
         except Error as error:
-            keys = name_some(
-                lease.key
-                for lease, outcome in zip(leases, outcomes, strict=True)
-                if not (lease._held.ended or isinstance(outcome, BaseException))
-            )
-            if keys:
+            unstored = {
+                hold: outcome
+                for hold, outcome in zip(holds, outcomes, strict=True)
+                if not (hold.ended or isinstance(outcome, BaseException))
+            }
+            for hold, result in unstored.items():
+                if isinstance(error, Unavailable) and not (hold.is_stopped or hold.workspace.unstored):
+                    keep_unanswered(hold, {"result": result})
+            if keys := name_some(hold.name for hold in unstored):
                 (fatal or error).add_note(note := f"the results of {keys} may not be stored: {error}")
                 log.warning("%s", note)
             if not fatal:  # Otherwise the caller must get its own exception.

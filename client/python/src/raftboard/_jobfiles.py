@@ -247,7 +247,7 @@ async def store_outputs(
 
 @asynccontextmanager
 async def keeping_refused(hold: Hold, run: Runner, completion: Object, hidden: Hidden = None) -> AsyncIterator[None]:
-    """Keep a job's result and outputs on this machine if the board has no room for the completion in the block."""
+    """Keep a job's result and outputs on this machine if the completion in the block finds no room, or no node."""
     space = hold.workspace
     try:
         yield
@@ -258,7 +258,15 @@ async def keeping_refused(hold: Hold, run: Runner, completion: Object, hidden: H
             with suppress(OSError):  # The refusal says more than a full disk would.
                 _keep_outputs(hold, space.outputs or space.directory("out"), completion, hidden)
                 await _note_after(hold, run, error)
+        elif space.worker and isinstance(error, Unavailable):
+            keep_unanswered(hold, completion, hidden)
         raise
+
+
+def keep_unanswered(hold: Hold, completion: Object, hidden: Hidden = None) -> None:
+    """Keep the output of a completion that no node has answered. Nobody can be asked for the item's `after` list."""
+    with suppress(OSError):  # The outage says more than a full disk would.
+        _keep_outputs(hold, hold.workspace.outputs or hold.workspace.directory("out"), completion, hidden)
 
 
 def _keep_outputs(hold: Hold, outputs: Path, completion: Object, hidden: Hidden) -> None:
