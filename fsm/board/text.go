@@ -250,7 +250,8 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 		if r.Field == fieldData {
 			return fmt.Sprintf("%s would have %d bytes of data, at most %d", r.Key, r.Got, r.Limit), "delete keys that nobody needs, or store references"
 		}
-		return fmt.Sprintf("a value of %d bytes, the limit is %d (setting max_value_bytes)", r.Got, r.Limit), "store a reference, or raise the setting: {board-settings}"
+		return fmt.Sprintf("a value of %d bytes, the limit is %d (setting max_value_bytes)", r.Got, r.Limit),
+			"store a reference, or raise the setting, on the key's namespace if that has its own: {board-settings}"
 	case boardpb.Code_CODE_RESET:
 		return fmt.Sprintf("this board is another incarnation (%s, at rev %d): what you know of its numbers does not hold", r.Incarnation, r.Rev), "start again from a fresh read or a watch from a snapshot"
 	case boardpb.Code_CODE_BAD_REQUEST:

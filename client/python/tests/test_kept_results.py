@@ -62,6 +62,14 @@ def test_a_worker_that_stops_in_an_outage_keeps_its_result(board, connect, relay
     assert [row.result for row in board.results("claims/*")] == ["paid"]
 
 
+def test_the_reason_says_that_the_limit_may_be_that_of_a_namespace(board, configure):
+    configure("claims/**:max_value_bytes=1024")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda _: "x" * 2000, until_empty=True)
+    assert "namespace" in board.request("GET", "keys/claims/a")["lease"]["reason"]
+
+
 def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure, tmp_path):
     configure("max_value_bytes=1024")
     board.post("claims/a", 1)

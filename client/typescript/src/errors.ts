@@ -107,7 +107,8 @@ export function failure(code: string, message: string, hint: string, more?: Answ
 export function unstorable(what: string, cause: unknown): unknown {
   if (!hasCode(cause, "too_large", "bad_encoding")) return cause;
   const { message, hint, field } = cause.details;
-  const remedy = cause.code === "too_large" && field !== "proxy" ? "it is too large, so return less or raise max_value_bytes" : hint;
+  const raise = "it is too large, so return less or raise max_value_bytes (on the key's namespace, if that has its own)";
+  const remedy = cause.code === "too_large" && field !== "proxy" ? raise : hint;
   return new Permanent(`${what} cannot be stored: ${cause.code}: ${message}; ${remedy}, and then retry the item`, { cause });
 }
 

@@ -31,7 +31,7 @@ async function paidJob(size: number, options = {}) {
 test("a result that is too large is stored without another run once the limit is raised", async () => {
   const { set, retry, stored, work } = await paidJob(600_000, { after: ["claims/first/*"] });
   const { details } = await work().catch((error) => error);
-  assert.match(details.parked[0].reason, /kept on .*max_value_bytes/);
+  assert.match(details.parked[0].reason, /kept on .*max_value_bytes.*namespace/);
   await set("max_value_bytes=1MiB");
   await retry("claims/a");
   await work();
