@@ -14,7 +14,7 @@ def own_temp(monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
 
 
-@pytest.mark.parametrize("how", ["returns", "completes", "batch"])
+@pytest.mark.parametrize("how", ["returns", "completes", "batch", "batch completes"])
 @pytest.mark.parametrize(
     ("tight", "roomy"),
     [("max_value_bytes=1024", "max_value_bytes=1MiB"), ("max_board_bytes=65536", "max_board_bytes=10MiB")],
@@ -22,10 +22,10 @@ def own_temp(monkeypatch, tmp_path):
 def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_path, how, tight, roomy):
     def job(lease):
         runs.append(lease.key)
-        return lease.complete(result) if how == "completes" else result
+        return lease.complete(result) if "completes" in how else result
 
     def work():
-        if how == "batch":
+        if "batch" in how:
             return board.work_batch("claims/*", lambda leases: [job(*leases)], size=2, until_empty=True)
         return board.work("claims/*", job, until_empty=True, retry_after=0)
 

@@ -231,8 +231,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 continue
             if lease.lost and isinstance(outcome, BaseException):
                 continue  # Only a result is still sent, because the board may take it after an outage.
+            is_oversized = hold.oversized is not None and outcome is hold.oversized
             with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
-                park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
+                park = self._is_last(lease) or hold.is_hopeless(outcome, shared) or is_oversized
                 endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
         errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
         for part in in_parts(endings):
