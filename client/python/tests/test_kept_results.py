@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+import threading
 
 import pytest
 
@@ -13,7 +14,7 @@ def own_temp(monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
 
 
-@pytest.mark.parametrize("how", ["returns", "completes", "batch"])
+@pytest.mark.parametrize("how", ["returns", "completes", "batch", "batch completes"])
 @pytest.mark.parametrize(
     ("tight", "roomy"),
     [("max_value_bytes=1024", "max_value_bytes=1MiB"), ("max_board_bytes=65536", "max_board_bytes=10MiB")],
@@ -21,10 +22,10 @@ def own_temp(monkeypatch, tmp_path):
 def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_path, how, tight, roomy):
     def job(lease):
         runs.append(lease.key)
-        return lease.complete(result) if how == "completes" else result
+        return lease.complete(result) if "completes" in how else result
 
     def work():
-        if how == "batch":
+        if "batch" in how:
             return board.work_batch("claims/*", lambda leases: [job(*leases)], size=2, until_empty=True)
         return board.work("claims/*", job, until_empty=True, retry_after=0)
 
@@ -42,6 +43,31 @@ def test_a_refused_result_is_stored_later_without_its_job(board, configure, tmp_
     (row,) = board.results("claims/*")
     assert (row.result == result, runs) == (True, ["claims/a"])
     assert not list(tmp_path.glob("raftboard-kept-*/*"))
+
+
+@pytest.mark.parametrize("how", ["alone", "batch"])
+def test_a_worker_that_stops_in_an_outage_keeps_its_result(board, connect, relay, how):
+    def job(_):
+        relay.cut_off = True
+        stop.set()
+        return "paid"
+
+    stop, worker = threading.Event(), connect(url=relay.url, timeout=1)
+    board.post("claims/a", 1)
+    if how == "batch":
+        worker.work_batch("claims/*", lambda leases: [job(*leases)], size=2, stop=stop, ttl=2)
+    else:
+        worker.work("claims/*", job, stop=stop, ttl=2)
+    board.work("claims/*", lambda _: "paid again", until_empty=True)
+    assert [row.result for row in board.results("claims/*")] == ["paid"]
+
+
+def test_the_reason_says_that_the_limit_may_be_that_of_a_namespace(board, configure):
+    configure("claims/**:max_value_bytes=1024")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", lambda _: "x" * 2000, until_empty=True)
+    assert "namespace" in board.request("GET", "keys/claims/a")["lease"]["reason"]
 
 
 def test_a_corrected_job_runs_if_the_kept_result_is_still_too_large(board, configure, tmp_path):
