@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // Backlog is a fixed number of items that go through an empty queue and its workers.
@@ -118,12 +119,15 @@ func (b *Board) backlog(items int, job func(context.Context, *client.Lease) (cli
 			return errors.Join(err, failure)
 		},
 		Stored: func(ctx context.Context) (n int, err error) {
-			for item, err := range board.Results(ctx, allItems, client.ReadOptions{}) {
+			// Results would warn of the items that earlier rounds have purged.
+			for page, err := range board.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: allItems}, client.ReadOptions{}) {
 				if err != nil {
 					return n, err
 				}
-				if bytes.Equal(item.GetInput(), b.value) && bytes.Equal(item.GetResult(), b.value) {
-					n++
+				for _, item := range page.GetItems() {
+					if bytes.Equal(item.GetInput(), b.value) && bytes.Equal(item.GetResult(), b.value) {
+						n++
+					}
 				}
 			}
 			return n, nil
