@@ -45,11 +45,21 @@ type end struct {
 	digest string
 }
 
-// sameEnd is G4. Nodes go on proposing ticks and read receipts until they are stopped, so the last
-// entry that every one must have is the last of another kind. G1 has seen to it that they agree on it.
+// isUpkeep tells whether the last of some records is one that nodes propose by themselves until they are stopped: a tick, read
+// receipts, or a newer record of a member, which the leader may write a moment after a restart.
+func isUpkeep(records []history.Applied) bool {
+	last := len(records) - 1
+	c := records[last].Command
+	if n := c.GetNodePut().GetNode(); n != nil && !n.Removed {
+		return slices.ContainsFunc(records[:last], func(r history.Applied) bool { return r.Command.GetNodePut().GetNode().GetId() == n.Id })
+	}
+	return c.GetTick() != nil || c.GetReceipts() != nil
+}
+
+// sameEnd is G4. The last entry that every node must have is the last one that is no upkeep. G1 has seen to it that they agree on it.
 func sameEnd(h *history.History, a *Order) (found []Finding) {
 	last := len(a.Records) - 1
-	for last >= 0 && (a.Records[last].Command.GetTick() != nil || a.Records[last].Command.GetReceipts() != nil) {
+	for last >= 0 && isUpkeep(a.Records[:last+1]) {
 		last--
 	}
 	if last < 0 {

@@ -69,6 +69,11 @@ func TestWhatEveryRunIsHeldTo(t *testing.T) {
 		{"good: one node has applied the receipts of the final reads", "", func(h *history.History) {
 			goesOn(h, "n1", &boardpb.Command{Op: &boardpb.Command_Receipts{Receipts: &boardpb.Receipts{}}})
 		}},
+		{"good: one node has applied a member's newer record", "", func(h *history.History) {
+			goesOn(h, "n1", node("id-2", "n2"), node("id-2", "n2"))
+			goesOn(h, "n2", node("id-2", "n2"))
+			goesOn(h, "n3", node("id-2", "n2"))
+		}},
 		{"good: a node that was removed is behind", "", func(h *history.History) {
 			for _, n := range []string{"n1", "n3"} {
 				goesOn(h, n, node("id-2", "n2"), drop("id-2"))
