@@ -34,7 +34,10 @@ func (r *reader) readJSON(text *spool.Spool, format Format) error {
 	// In a file that is called JSON, an array in each line is more likely a page of rows than a row, so readArray refuses it.
 	isCalledJSON := r.opts.Format == JSON || strings.HasSuffix(r.opts.Name, ".json")
 	kind, _ := s.peek()
-	if mayBeArray := format == JSON && kind == '['; mayBeArray && (isCalledJSON || !r.isValuePerLine(text)) {
+	beginsWithArray := format == JSON && kind == '['
+	// Under another name, an array that fills the first of several lines is the first row of JSON Lines.
+	isArrayOfRows := beginsWithArray && (isCalledJSON || !r.isValuePerLine(text))
+	if isArrayOfRows {
 		err = j.readArray(s)
 	} else {
 		r.file.Format = JSONLines
