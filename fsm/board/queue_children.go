@@ -35,7 +35,8 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 	}
 	samePriority := state.Priority(l) == state.Priority(&boardpb.Lease{Priority: item.Priority})
 	sameDelay := l.DelayMs == item.DelayMs || len(l.Previous) > 0 // a retry forgets the delay
-	return l.Assignee == item.Assignee && samePriority && sameDelay
+	sameOptions := l.Assignee == item.Assignee && l.Lineage.GetAcceptsGaps() == item.AcceptGaps
+	return sameOptions && samePriority && sameDelay
 }
 
 // noteParent runs for a write that may have posted a child. It records in the child's ParentPoster who posted the first item in

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // constant: the operation enqueue.
@@ -22,6 +23,9 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 		return o.GetAcceptIdentical() || slices.ContainsFunc(o.GetItems(), attachesProgram)
 	},
 	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" || asksQuestion(o) },
+	usesLevel7: func(o *boardpb.Enqueue) bool {
+		return o.GetNamed() || slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
+	},
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
@@ -205,7 +209,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 		return r
 	}
 	hasOptions := item.Priority != nil || item.DelayMs != 0 || isSteered(item)
-	hasLinks := len(item.Needs) > 0 || expectedDependents > 0
+	hasLinks := len(item.Needs) > 0 || item.AcceptGaps || expectedDependents > 0
 	if !hasOptions && !hasLinks {
 		return r
 	}
@@ -215,6 +219,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	l := state.CloneLease(x.Lease(item.Key))
 	l.Priority, l.Needs = item.Priority, item.Needs
 	l.Assignee, l.Question = item.Assignee, item.Question
+	setAcceptsGaps(l, item)
 	expect(x, l, expectedDependents)
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
@@ -227,6 +232,13 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	}
 	dependentArrived(x, item)
 	return r
+}
+
+// setAcceptsGaps gives l, which must be a copy, the option of the item that is posted.
+func setAcceptsGaps(l *boardpb.Lease, item *boardpb.Item) {
+	if l.Lineage.GetAcceptsGaps() != item.AcceptGaps {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.AcceptsGaps = item.AcceptGaps })
+	}
 }
 
 func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {

@@ -16,12 +16,13 @@ import (
 
 // constant: the operations of package steer. That package decides for each item whether the caller may change it.
 var (
-	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
-	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents, usesLevel5: (*boardpb.RetryItems).GetForgetSteps})
+	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel, usesLevel7: (*boardpb.CancelItems).GetChildren})
+	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents, usesLevel5: (*boardpb.RetryItems).GetForgetSteps,
+		usesLevel7: func(o *boardpb.RetryItems) bool { return o.GetOutdated() || o.GetFromStep() != "" }})
 	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
-		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }})
+		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }, usesLevel7: (*boardpb.EditItems).GetAccept})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
 		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, check: checkQueueSet, recall: recallTally,
 		reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
@@ -100,7 +101,15 @@ func checkCancel(o *boardpb.CancelItems) *boardpb.Result {
 }
 
 func checkRetry(o *boardpb.RetryItems) *boardpb.Result {
-	return firstBad(checkSelection(o.Items, "retry takes parked, cancelled, done and delayed ones", func(s boardpb.ItemStatus) bool {
+	switch {
+	case o.Outdated && len(o.Items.GetStatuses()) > 0:
+		return bad("status", "outdated selects the items by itself, so give no status with it")
+	case o.FromStep != "" && o.ForgetSteps:
+		return bad("from_step", "forget_steps forgets all steps, so give only one of the two")
+	case o.FromStep != "" && state.CheckKey(o.Items.GetPattern()) != "":
+		return bad("from_step", "it names a step of one job, so give the key of that job's item")
+	}
+	return firstBad(checkOptionalName("from_step", o.FromStep), checkSelection(o.Items, "retry takes parked, cancelled, done and delayed ones", func(s boardpb.ItemStatus) bool {
 		return s != boardpb.ItemStatus_ITEM_STATUS_READY && s != boardpb.ItemStatus_ITEM_STATUS_BLOCKED && s != boardpb.ItemStatus_ITEM_STATUS_HELD
 	}), checkText("note", o.Note, state.MaxText))
 }
@@ -109,7 +118,11 @@ func checkEdit(o *boardpb.EditItems) *boardpb.Result {
 	changesInput := o.Value != nil || o.Attachments != nil
 	changesLinks := o.Needs != nil || o.After != nil
 	changesScheduling := o.Priority != nil || o.DelayMs != nil || o.Assignee != nil
-	if !changesInput && !changesLinks && !changesScheduling {
+	changes := changesInput || changesLinks || changesScheduling
+	if o.Accept && (changes || len(o.Items.GetStatuses()) > 0) {
+		return bad("accept", "it selects the items by itself and changes nothing else, so give no status and no other change with it")
+	}
+	if !changes && !o.Accept {
 		return bad("edit", "name a change: priority, delay, needs, after, assignee or value")
 	}
 	if o.Value != nil {

@@ -226,6 +226,7 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	x.ReplaceNeeds(next, item.Needs)
 	next.Priority, next.After = item.Priority, item.After
 	next.Assignee, next.Question = item.Assignee, item.Question
+	setAcceptsGaps(next, item)
 	x.ForgetSteps(next)
 	next.Attempts = 0
 	next.Rev = x.Rev()

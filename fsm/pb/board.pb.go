@@ -1329,6 +1329,59 @@ func (AuditStatus) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
 }
 
+// Feature level 7.
+type Lineage_Withdrawn int32
+
+const (
+	Lineage_WITHDRAWN_UNSPECIFIED Lineage_Withdrawn = 0
+	Lineage_WITHDRAWN_CAUSE       Lineage_Withdrawn = 1 // a trigger posted it for a record that was sent back or invalidated, so it counts as cancelled
+	Lineage_WITHDRAWN_INPUT       Lineage_Withdrawn = 2 // its input was invalidated, or cites a record that was
+	Lineage_WITHDRAWN_RESULT      Lineage_Withdrawn = 3 // its result was invalidated
+)
+
+// Enum value maps for Lineage_Withdrawn.
+var (
+	Lineage_Withdrawn_name = map[int32]string{
+		0: "WITHDRAWN_UNSPECIFIED",
+		1: "WITHDRAWN_CAUSE",
+		2: "WITHDRAWN_INPUT",
+		3: "WITHDRAWN_RESULT",
+	}
+	Lineage_Withdrawn_value = map[string]int32{
+		"WITHDRAWN_UNSPECIFIED": 0,
+		"WITHDRAWN_CAUSE":       1,
+		"WITHDRAWN_INPUT":       2,
+		"WITHDRAWN_RESULT":      3,
+	}
+)
+
+func (x Lineage_Withdrawn) Enum() *Lineage_Withdrawn {
+	p := new(Lineage_Withdrawn)
+	*p = x
+	return p
+}
+
+func (x Lineage_Withdrawn) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Lineage_Withdrawn) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_board_proto_enumTypes[16].Descriptor()
+}
+
+func (Lineage_Withdrawn) Type() protoreflect.EnumType {
+	return &file_fsm_pb_board_proto_enumTypes[16]
+}
+
+func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Lineage_Withdrawn.Descriptor instead.
+func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106, 0}
+}
+
 type FollowUp_Kind int32
 
 const (
@@ -1346,6 +1399,14 @@ const (
 	FollowUp_KIND_AWAITED     FollowUp_Kind = 11 // tell the waits for an item how it stands (feature level 6)
 	FollowUp_KIND_GATHER      FollowUp_Kind = 12 // find the items of the wait that has suspended an item; needs has the keys that are left (feature level 6)
 	FollowUp_KIND_JOB_WAITS   FollowUp_Kind = 13 // drop the waits of an item, up to the generation in made (feature level 6)
+	// Feature level 7.
+	FollowUp_KIND_INVALIDATED FollowUp_Kind = 14 // mark the items that rest on a version which was invalidated, or which rests on one that was
+	FollowUp_KIND_USERS       FollowUp_Kind = 15 // look again at the inputs of the items that are about to start from a key or a pattern
+	FollowUp_KIND_USES        FollowUp_Kind = 16 // drop the records that done jobs have of an item which was removed
+	FollowUp_KIND_REWIND      FollowUp_Kind = 17 // forget what a job has made after a step or a wait
+	FollowUp_KIND_RETIRE      FollowUp_Kind = 18 // make the records of a job's waits agree with whether the job is done
+	FollowUp_KIND_CANCEL      FollowUp_Kind = 19 // cancel a child that a job has forgotten, with its descendants
+	FollowUp_KIND_START       FollowUp_Kind = 20 // park, cancel or rewind an item whose inputs do not let it start
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1365,6 +1426,13 @@ var (
 		11: "KIND_AWAITED",
 		12: "KIND_GATHER",
 		13: "KIND_JOB_WAITS",
+		14: "KIND_INVALIDATED",
+		15: "KIND_USERS",
+		16: "KIND_USES",
+		17: "KIND_REWIND",
+		18: "KIND_RETIRE",
+		19: "KIND_CANCEL",
+		20: "KIND_START",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1381,6 +1449,13 @@ var (
 		"KIND_AWAITED":     11,
 		"KIND_GATHER":      12,
 		"KIND_JOB_WAITS":   13,
+		"KIND_INVALIDATED": 14,
+		"KIND_USERS":       15,
+		"KIND_USES":        16,
+		"KIND_REWIND":      17,
+		"KIND_RETIRE":      18,
+		"KIND_CANCEL":      19,
+		"KIND_START":       20,
 	}
 )
 
@@ -1395,11 +1470,11 @@ func (x FollowUp_Kind) String() string {
 }
 
 func (FollowUp_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[16].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[17].Descriptor()
 }
 
 func (FollowUp_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[16]
+	return &file_fsm_pb_board_proto_enumTypes[17]
 }
 
 func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
@@ -6895,7 +6970,8 @@ type Enqueue struct {
 	// and its job may post them again without effect. A job that has started afresh makes its earlier children
 	// run again instead, as it posts them now (feature level 6).
 	Children      bool   `protobuf:"varint,6,opt,name=children,proto3" json:"children,omitempty"`
-	Step          string `protobuf:"bytes,7,opt,name=step,proto3" json:"step,omitempty"` // with children: as in RepeatChildren
+	Step          string `protobuf:"bytes,7,opt,name=step,proto3" json:"step,omitempty"`    // with children: as in RepeatChildren
+	Named         bool   `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"` // with children: a child that the job has posted before stands, whatever its value is now (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6979,6 +7055,13 @@ func (x *Enqueue) GetStep() string {
 	return ""
 }
 
+func (x *Enqueue) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
 type Item struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -6994,8 +7077,10 @@ type Item struct {
 	// It is ready once these have ended: done, parked or cancelled. Each is the key of an item, or a pattern, which
 	// also covers items that are posted later. At most 1,024, of which 16 may be patterns (feature level 3).
 	After         []string      `protobuf:"bytes,11,rep,name=after,proto3" json:"after,omitempty"`
-	Attachments   []*Attachment `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
-	Question      bool          `protobuf:"varint,13,opt,name=question,proto3" json:"question,omitempty"`      // of a child with an assignee: it is claimed only by its key, so no worker takes it (feature level 6)
+	Attachments   []*Attachment `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"`                  // feature level 4
+	Question      bool          `protobuf:"varint,13,opt,name=question,proto3" json:"question,omitempty"`                       // of a child with an assignee: it is claimed only by its key, so no worker takes it (feature level 6)
+	AcceptGaps    bool          `protobuf:"varint,14,opt,name=accept_gaps,json=acceptGaps,proto3" json:"accept_gaps,omitempty"` // it runs even if inputs are gone or invalidated, instead of being parked (feature level 7)
+	Signal        bool          `protobuf:"varint,15,opt,name=signal,proto3" json:"signal,omitempty"`                           // it is posted as done, with value as its result (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7117,6 +7202,20 @@ func (x *Item) GetAttachments() []*Attachment {
 func (x *Item) GetQuestion() bool {
 	if x != nil {
 		return x.Question
+	}
+	return false
+}
+
+func (x *Item) GetAcceptGaps() bool {
+	if x != nil {
+		return x.AcceptGaps
+	}
+	return false
+}
+
+func (x *Item) GetSignal() bool {
+	if x != nil {
+		return x.Signal
 	}
 	return false
 }
@@ -7405,6 +7504,7 @@ type CancelItems struct {
 	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"` // also the items that need them, directly or through others
+	Children      bool                   `protobuf:"varint,4,opt,name=children,proto3" json:"children,omitempty"`     // also their unfinished descendants (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7460,14 +7560,24 @@ func (x *CancelItems) GetDependents() bool {
 	return false
 }
 
+func (x *CancelItems) GetChildren() bool {
+	if x != nil {
+		return x.Children
+	}
+	return false
+}
+
 // RetryItems puts parked, cancelled or done items back into the queue, prerequisites first, or ends delays.
 // By default it takes the parked ones.
 type RetryItems struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
-	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                                   // for the next claimant
-	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"`                      // also redo the done and held items that used a result which is sent back (feature level 4)
-	ForgetSteps   bool                   `protobuf:"varint,4,opt,name=forget_steps,json=forgetSteps,proto3" json:"forget_steps,omitempty"` // their next attempts run every step again (feature level 5)
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Items       *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
+	Note        string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                                   // for the next claimant
+	Dependents  bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"`                      // also redo the done and held items that used a result which is sent back (feature level 4)
+	ForgetSteps bool                   `protobuf:"varint,4,opt,name=forget_steps,json=forgetSteps,proto3" json:"forget_steps,omitempty"` // their next attempts run every step again (feature level 5)
+	// Feature level 7.
+	Outdated      bool   `protobuf:"varint,5,opt,name=outdated,proto3" json:"outdated,omitempty"`                // select the outdated items instead of statuses, and redo the outdated ones that they were made from too
+	FromStep      string `protobuf:"bytes,6,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"` // of one key: forget this step or wait of its job, and all that came after it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7530,19 +7640,35 @@ func (x *RetryItems) GetForgetSteps() bool {
 	return false
 }
 
+func (x *RetryItems) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
+func (x *RetryItems) GetFromStep() string {
+	if x != nil {
+		return x.FromStep
+	}
+	return ""
+}
+
 // EditItems changes items that nobody holds. A field that is absent stays as it is. By default a pattern takes
 // the ready, delayed, blocked and parked items.
 type EditItems struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Priority      *uint32                `protobuf:"varint,3,opt,name=priority,proto3,oneof" json:"priority,omitempty"`
-	DelayMs       *int64                 `protobuf:"varint,4,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"` // from now; 0 ends a delay
-	Needs         *KeyList               `protobuf:"bytes,5,opt,name=needs,proto3" json:"needs,omitempty"`                           // replaces the list
-	After         *KeyList               `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`                           // replaces the list
-	Assignee      *string                `protobuf:"bytes,7,opt,name=assignee,proto3,oneof" json:"assignee,omitempty"`               // "": anybody
-	Value         []byte                 `protobuf:"bytes,8,opt,name=value,proto3,oneof" json:"value,omitempty"`                     // the new input
-	Attachments   *AttachmentList        `protobuf:"bytes,9,opt,name=attachments,proto3" json:"attachments,omitempty"`               // replaces the files of the input (feature level 4)
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Items       *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
+	Reason      string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Priority    *uint32                `protobuf:"varint,3,opt,name=priority,proto3,oneof" json:"priority,omitempty"`
+	DelayMs     *int64                 `protobuf:"varint,4,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"` // from now; 0 ends a delay
+	Needs       *KeyList               `protobuf:"bytes,5,opt,name=needs,proto3" json:"needs,omitempty"`                           // replaces the list
+	After       *KeyList               `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`                           // replaces the list
+	Assignee    *string                `protobuf:"bytes,7,opt,name=assignee,proto3,oneof" json:"assignee,omitempty"`               // "": anybody
+	Value       []byte                 `protobuf:"bytes,8,opt,name=value,proto3,oneof" json:"value,omitempty"`                     // the new input
+	Attachments *AttachmentList        `protobuf:"bytes,9,opt,name=attachments,proto3" json:"attachments,omitempty"`               // replaces the files of the input (feature level 4)
+	// As the only change, and without statuses: an outdated item counts as good, and one that lacks input runs all the same (feature level 7).
+	Accept        bool `protobuf:"varint,10,opt,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7638,6 +7764,13 @@ func (x *EditItems) GetAttachments() *AttachmentList {
 		return x.Attachments
 	}
 	return nil
+}
+
+func (x *EditItems) GetAccept() bool {
+	if x != nil {
+		return x.Accept
+	}
+	return false
 }
 
 type KeyList struct {
@@ -12535,12 +12668,19 @@ type Lineage struct {
 	ParentPoster    string                 `protobuf:"bytes,7,opt,name=parent_poster,json=parentPoster,proto3" json:"parent_poster,omitempty"` // who posted the item whose job has posted this one
 	AfterPos        uint64                 `protobuf:"varint,8,opt,name=after_pos,json=afterPos,proto3" json:"after_pos,omitempty"`            // the place in the order of posting at which it was last retried, or its after was edited
 	// It waits for this item, which feeds a pattern of its after through triggers. A pattern stands for the items that a trigger owes.
-	Feeder        string     `protobuf:"bytes,9,opt,name=feeder,proto3" json:"feeder,omitempty"`
-	SparedFor     string     `protobuf:"bytes,10,opt,name=spared_for,json=sparedFor,proto3" json:"spared_for,omitempty"`        // retention keeps it for the steps that have this entry in their after
-	StatusRev     uint64     `protobuf:"varint,11,opt,name=status_rev,json=statusRev,proto3" json:"status_rev,omitempty"`       // of its ending or its grant, if an edit or a checkpoint has changed its rev since
-	Gaps          *InputGaps `protobuf:"bytes,12,opt,name=gaps,proto3" json:"gaps,omitempty"`                                   // of its latest attempt
-	OutdatedRev   uint64     `protobuf:"varint,13,opt,name=outdated_rev,json=outdatedRev,proto3" json:"outdated_rev,omitempty"` // at which gaps got its outdated_by
-	NoFeeder      bool       `protobuf:"varint,14,opt,name=no_feeder,json=noFeeder,proto3" json:"no_feeder,omitempty"`          // a whole search has found none, and nothing has happened since that could change this
+	Feeder      string            `protobuf:"bytes,9,opt,name=feeder,proto3" json:"feeder,omitempty"`
+	SparedFor   string            `protobuf:"bytes,10,opt,name=spared_for,json=sparedFor,proto3" json:"spared_for,omitempty"`        // retention keeps it for the steps that have this entry in their after
+	StatusRev   uint64            `protobuf:"varint,11,opt,name=status_rev,json=statusRev,proto3" json:"status_rev,omitempty"`       // of its ending or its grant, if an edit or a checkpoint has changed its rev since
+	Gaps        *InputGaps        `protobuf:"bytes,12,opt,name=gaps,proto3" json:"gaps,omitempty"`                                   // of its latest attempt
+	OutdatedRev uint64            `protobuf:"varint,13,opt,name=outdated_rev,json=outdatedRev,proto3" json:"outdated_rev,omitempty"` // at which gaps got its outdated_by
+	NoFeeder    bool              `protobuf:"varint,14,opt,name=no_feeder,json=noFeeder,proto3" json:"no_feeder,omitempty"`          // a whole search has found none, and nothing has happened since that could change this
+	Withdrawn   Lineage_Withdrawn `protobuf:"varint,15,opt,name=withdrawn,proto3,enum=raftboard.board.v1.Lineage_Withdrawn" json:"withdrawn,omitempty"`
+	// It is blocked, because this need, entry of after or cause has an outdated result. Its own key: its job's saved work is outdated.
+	HeldUpBy      string `protobuf:"bytes,16,opt,name=held_up_by,json=heldUpBy,proto3" json:"held_up_by,omitempty"`
+	LacksInput    bool   `protobuf:"varint,17,opt,name=lacks_input,json=lacksInput,proto3" json:"lacks_input,omitempty"`    // the board has parked it without a run, because an input is gone or invalidated
+	AcceptsGaps   bool   `protobuf:"varint,18,opt,name=accepts_gaps,json=acceptsGaps,proto3" json:"accepts_gaps,omitempty"` // as in Item
+	AcceptedRev   uint64 `protobuf:"varint,19,opt,name=accepted_rev,json=acceptedRev,proto3" json:"accepted_rev,omitempty"` // at which somebody accepted its outdated result or the gaps in its input
+	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`       // the posted_pos of its nearest ancestor on the board, among the jobs that posted it as a child
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12673,6 +12813,48 @@ func (x *Lineage) GetNoFeeder() bool {
 	return false
 }
 
+func (x *Lineage) GetWithdrawn() Lineage_Withdrawn {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return Lineage_WITHDRAWN_UNSPECIFIED
+}
+
+func (x *Lineage) GetHeldUpBy() string {
+	if x != nil {
+		return x.HeldUpBy
+	}
+	return ""
+}
+
+func (x *Lineage) GetLacksInput() bool {
+	if x != nil {
+		return x.LacksInput
+	}
+	return false
+}
+
+func (x *Lineage) GetAcceptsGaps() bool {
+	if x != nil {
+		return x.AcceptsGaps
+	}
+	return false
+}
+
+func (x *Lineage) GetAcceptedRev() uint64 {
+	if x != nil {
+		return x.AcceptedRev
+	}
+	return 0
+}
+
+func (x *Lineage) GetParentPos() uint64 {
+	if x != nil {
+		return x.ParentPos
+	}
+	return 0
+}
+
 // InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
 type InputGaps struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -12685,6 +12867,7 @@ type InputGaps struct {
 	OutdatedBy string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
 	// A need, an entry of after or the item of its cause that gave it a result with a warning: the first such one (feature level 6).
 	DoubtfulSource string `protobuf:"bytes,6,opt,name=doubtful_source,json=doubtfulSource,proto3" json:"doubtful_source,omitempty"`
+	Invalidated    uint64 `protobuf:"varint,7,opt,name=invalidated,proto3" json:"invalidated,omitempty"` // results that were left out of its input, because they were invalidated (feature level 7)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -12759,6 +12942,13 @@ func (x *InputGaps) GetDoubtfulSource() string {
 		return x.DoubtfulSource
 	}
 	return ""
+}
+
+func (x *InputGaps) GetInvalidated() uint64 {
+	if x != nil {
+		return x.Invalidated
+	}
+	return 0
 }
 
 // PatternRuns counts the done items of a pattern of after that have been removed (feature level 5). A run ends when
@@ -12838,6 +13028,7 @@ type PatternRun struct {
 	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`                       // it has such an item; until then, its steps belong to the run before it
 	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`
 	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"`
+	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // the next place in the order of posting when gone last rose (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12903,6 +13094,13 @@ func (x *PatternRun) GetGone() uint64 {
 func (x *PatternRun) GetPerhapsGone() uint64 {
 	if x != nil {
 		return x.PerhapsGone
+	}
+	return 0
+}
+
+func (x *PatternRun) GetRemovedPos() uint64 {
+	if x != nil {
+		return x.RemovedPos
 	}
 	return 0
 }
@@ -14857,6 +15055,10 @@ type FollowUp struct {
 	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
 	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited: room that is set aside for the records it has yet to store
+	CauseRev      uint64    `protobuf:"varint,16,opt,name=cause_rev,json=causeRev,proto3" json:"cause_rev,omitempty"`       // feature level 7. outdated, invalidated: the rev of the retry or invalidation that began it
+	CauseItem     string    `protobuf:"bytes,17,opt,name=cause_item,json=causeItem,proto3" json:"cause_item,omitempty"`     // feature level 7. invalidated: the item whose job did that
+	CutPos        uint64    `protobuf:"varint,18,opt,name=cut_pos,json=cutPos,proto3" json:"cut_pos,omitempty"`             // feature level 7. rewind: it forgets what has this place in the order of posting, or a later one
+	CutRev        uint64    `protobuf:"varint,19,opt,name=cut_rev,json=cutRev,proto3" json:"cut_rev,omitempty"`             // feature level 7. rewind: if not 0, also what has no place and is of this rev or a later one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14992,6 +15194,34 @@ func (x *FollowUp) GetPassedOver() uint64 {
 func (x *FollowUp) GetOwedBytes() uint64 {
 	if x != nil {
 		return x.OwedBytes
+	}
+	return 0
+}
+
+func (x *FollowUp) GetCauseRev() uint64 {
+	if x != nil {
+		return x.CauseRev
+	}
+	return 0
+}
+
+func (x *FollowUp) GetCauseItem() string {
+	if x != nil {
+		return x.CauseItem
+	}
+	return ""
+}
+
+func (x *FollowUp) GetCutPos() uint64 {
+	if x != nil {
+		return x.CutPos
+	}
+	return 0
+}
+
+func (x *FollowUp) GetCutRev() uint64 {
+	if x != nil {
+		return x.CutRev
 	}
 	return 0
 }
@@ -18676,7 +18906,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\xa4\x02\n" +
+	"\x0e_if_generation\"\xba\x02\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
@@ -18684,7 +18914,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
 	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\x12\x1a\n" +
 	"\bchildren\x18\x06 \x01(\bR\bchildren\x12\x12\n" +
-	"\x04step\x18\a \x01(\tR\x04step\"\x96\x03\n" +
+	"\x04step\x18\a \x01(\tR\x04step\x12\x14\n" +
+	"\x05named\x18\b \x01(\bR\x05named\"\xcf\x03\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -18699,7 +18930,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\tR\bassignee\x12\x14\n" +
 	"\x05after\x18\v \x03(\tR\x05after\x12@\n" +
 	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12\x1a\n" +
-	"\bquestion\x18\r \x01(\bR\bquestionB\v\n" +
+	"\bquestion\x18\r \x01(\bR\bquestion\x12\x1f\n" +
+	"\vaccept_gaps\x18\x0e \x01(\bR\n" +
+	"acceptGaps\x12\x16\n" +
+	"\x06signal\x18\x0f \x01(\bR\x06signalB\v\n" +
 	"\t_priority\"\x93\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -18724,13 +18958,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x1a\n" +
 	"\tup_to_rev\x18\x05 \x01(\x04R\aupToRev\x12\x17\n" +
 	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12\x19\n" +
-	"\bnext_key\x18\a \x01(\tR\anextKey\"z\n" +
+	"\bnext_key\x18\a \x01(\tR\anextKey\"\x96\x01\n" +
 	"\vCancelItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
-	"dependents\"\x98\x01\n" +
+	"dependents\x12\x1a\n" +
+	"\bchildren\x18\x04 \x01(\bR\bchildren\"\xd1\x01\n" +
 	"\n" +
 	"RetryItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x12\n" +
@@ -18738,7 +18973,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"dependents\x18\x03 \x01(\bR\n" +
 	"dependents\x12!\n" +
-	"\fforget_steps\x18\x04 \x01(\bR\vforgetSteps\"\xb2\x03\n" +
+	"\fforget_steps\x18\x04 \x01(\bR\vforgetSteps\x12\x1a\n" +
+	"\boutdated\x18\x05 \x01(\bR\boutdated\x12\x1b\n" +
+	"\tfrom_step\x18\x06 \x01(\tR\bfromStep\"\xca\x03\n" +
 	"\tEditItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1f\n" +
@@ -18748,7 +18985,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05after\x18\x06 \x01(\v2\x1b.raftboard.board.v1.KeyListR\x05after\x12\x1f\n" +
 	"\bassignee\x18\a \x01(\tH\x02R\bassignee\x88\x01\x01\x12\x19\n" +
 	"\x05value\x18\b \x01(\fH\x03R\x05value\x88\x01\x01\x12D\n" +
-	"\vattachments\x18\t \x01(\v2\".raftboard.board.v1.AttachmentListR\vattachmentsB\v\n" +
+	"\vattachments\x18\t \x01(\v2\".raftboard.board.v1.AttachmentListR\vattachments\x12\x16\n" +
+	"\x06accept\x18\n" +
+	" \x01(\bR\x06acceptB\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_delay_msB\v\n" +
 	"\t_assigneeB\b\n" +
@@ -19295,7 +19534,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xdd\x03\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xae\x06\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -19314,7 +19553,21 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"status_rev\x18\v \x01(\x04R\tstatusRev\x121\n" +
 	"\x04gaps\x18\f \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12!\n" +
 	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\x12\x1b\n" +
-	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\"\xbe\x01\n" +
+	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\x12C\n" +
+	"\twithdrawn\x18\x0f \x01(\x0e2%.raftboard.board.v1.Lineage.WithdrawnR\twithdrawn\x12\x1c\n" +
+	"\n" +
+	"held_up_by\x18\x10 \x01(\tR\bheldUpBy\x12\x1f\n" +
+	"\vlacks_input\x18\x11 \x01(\bR\n" +
+	"lacksInput\x12!\n" +
+	"\faccepts_gaps\x18\x12 \x01(\bR\vacceptsGaps\x12!\n" +
+	"\faccepted_rev\x18\x13 \x01(\x04R\vacceptedRev\x12\x1d\n" +
+	"\n" +
+	"parent_pos\x18\x14 \x01(\x04R\tparentPos\"f\n" +
+	"\tWithdrawn\x12\x19\n" +
+	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +
+	"\x0fWITHDRAWN_INPUT\x10\x02\x12\x14\n" +
+	"\x10WITHDRAWN_RESULT\x10\x03\"\xe0\x01\n" +
 	"\tInputGaps\x12\x12\n" +
 	"\x04gone\x18\x01 \x01(\x04R\x04gone\x12!\n" +
 	"\fperhaps_gone\x18\x02 \x01(\x04R\vperhapsGone\x12\x16\n" +
@@ -19322,19 +19575,22 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\afeeders\x18\x04 \x01(\x04R\afeeders\x12\x1f\n" +
 	"\voutdated_by\x18\x05 \x01(\tR\n" +
 	"outdatedBy\x12'\n" +
-	"\x0fdoubtful_source\x18\x06 \x01(\tR\x0edoubtfulSource\"\x97\x01\n" +
+	"\x0fdoubtful_source\x18\x06 \x01(\tR\x0edoubtfulSource\x12 \n" +
+	"\vinvalidated\x18\a \x01(\x04R\vinvalidated\"\x97\x01\n" +
 	"\vPatternRuns\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x122\n" +
 	"\x04runs\x18\x02 \x03(\v2\x1e.raftboard.board.v1.PatternRunR\x04runs\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\x04R\x03rev\x12(\n" +
-	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\x91\x01\n" +
+	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\xb2\x01\n" +
 	"\n" +
 	"PatternRun\x12\x19\n" +
 	"\bfrom_pos\x18\x01 \x01(\x04R\afromPos\x12\x1b\n" +
 	"\tafter_rev\x18\x02 \x01(\x04R\bafterRev\x12\x14\n" +
 	"\x05begun\x18\x03 \x01(\bR\x05begun\x12\x12\n" +
 	"\x04gone\x18\x04 \x01(\x04R\x04gone\x12!\n" +
-	"\fperhaps_gone\x18\x05 \x01(\x04R\vperhapsGone\"~\n" +
+	"\fperhaps_gone\x18\x05 \x01(\x04R\vperhapsGone\x12\x1f\n" +
+	"\vremoved_pos\x18\x06 \x01(\x04R\n" +
+	"removedPos\"~\n" +
 	"\bAncestry\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\x12\x1a\n" +
@@ -19556,7 +19812,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xea\x05\n" +
+	"removedPos\"\xd0\a\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19578,7 +19834,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vpassed_over\x18\x0e \x01(\x04R\n" +
 	"passedOver\x12\x1d\n" +
 	"\n" +
-	"owed_bytes\x18\x0f \x01(\x04R\towedBytes\"\x85\x02\n" +
+	"owed_bytes\x18\x0f \x01(\x04R\towedBytes\x12\x1b\n" +
+	"\tcause_rev\x18\x10 \x01(\x04R\bcauseRev\x12\x1d\n" +
+	"\n" +
+	"cause_item\x18\x11 \x01(\tR\tcauseItem\x12\x17\n" +
+	"\acut_pos\x18\x12 \x01(\x04R\x06cutPos\x12\x17\n" +
+	"\acut_rev\x18\x13 \x01(\x04R\x06cutRev\"\xfd\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19596,7 +19857,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x12\x10\n" +
 	"\fKIND_AWAITED\x10\v\x12\x0f\n" +
 	"\vKIND_GATHER\x10\f\x12\x12\n" +
-	"\x0eKIND_JOB_WAITS\x10\r\"\x9a\x01\n" +
+	"\x0eKIND_JOB_WAITS\x10\r\x12\x14\n" +
+	"\x10KIND_INVALIDATED\x10\x0e\x12\x0e\n" +
+	"\n" +
+	"KIND_USERS\x10\x0f\x12\r\n" +
+	"\tKIND_USES\x10\x10\x12\x0f\n" +
+	"\vKIND_REWIND\x10\x11\x12\x0f\n" +
+	"\vKIND_RETIRE\x10\x12\x12\x0f\n" +
+	"\vKIND_CANCEL\x10\x13\x12\x0e\n" +
+	"\n" +
+	"KIND_START\x10\x14\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -20186,7 +20456,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_board_proto_rawDescData
 }
 
-var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
+var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
 var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 145)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
@@ -20205,530 +20475,532 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(Proposed)(0),            // 13: raftboard.board.v1.Proposed
 	(AuditOperation)(0),      // 14: raftboard.board.v1.AuditOperation
 	(AuditStatus)(0),         // 15: raftboard.board.v1.AuditStatus
-	(FollowUp_Kind)(0),       // 16: raftboard.board.v1.FollowUp.Kind
-	(*Actor)(nil),            // 17: raftboard.board.v1.Actor
-	(*Credential)(nil),       // 18: raftboard.board.v1.Credential
-	(*Stamp)(nil),            // 19: raftboard.board.v1.Stamp
-	(*Batch)(nil),            // 20: raftboard.board.v1.Batch
-	(*Command)(nil),          // 21: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 22: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 23: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 24: raftboard.board.v1.Tick
-	(*Level)(nil),            // 25: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 26: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 27: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 28: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 29: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 30: raftboard.board.v1.CredentialRevoke
-	(*ForgetLanes)(nil),      // 31: raftboard.board.v1.ForgetLanes
-	(*BoardCreate)(nil),      // 32: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 33: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 34: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 35: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 36: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 37: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 38: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 39: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 40: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 41: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 42: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 43: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 44: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 45: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 46: raftboard.board.v1.Set
-	(*Append)(nil),           // 47: raftboard.board.v1.Append
-	(*Delete)(nil),           // 48: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 49: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 50: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 51: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 52: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 53: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 54: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 55: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 56: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 57: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 58: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 59: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 60: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 61: raftboard.board.v1.Release
-	(*Complete)(nil),         // 62: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 63: raftboard.board.v1.Fail
-	(*WorkBatch)(nil),        // 64: raftboard.board.v1.WorkBatch
-	(*WorkStep)(nil),         // 65: raftboard.board.v1.WorkStep
-	(*Reopen)(nil),           // 66: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 67: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 68: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 69: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 70: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 71: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 72: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 73: raftboard.board.v1.Selection
-	(*CancelItems)(nil),      // 74: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 75: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 76: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 77: raftboard.board.v1.KeyList
-	(*GroupTurn)(nil),        // 78: raftboard.board.v1.GroupTurn
-	(*QueueSet)(nil),         // 79: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 80: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 81: raftboard.board.v1.QueueRule
-	(*QueueBudget)(nil),      // 82: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 83: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 84: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 85: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 86: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 87: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 88: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 89: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 90: raftboard.board.v1.Stall
-	(*StallNotices)(nil),     // 91: raftboard.board.v1.StallNotices
-	(*Firing)(nil),           // 92: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 93: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 94: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 95: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 96: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 97: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 98: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 99: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 100: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 101: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 102: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 103: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 104: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 105: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 106: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 107: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 108: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 109: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 110: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 111: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 112: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 113: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 114: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 115: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 116: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 117: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 118: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 119: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 120: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 121: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 122: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 123: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 124: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 125: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 126: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 127: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 128: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 129: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 130: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 131: raftboard.board.v1.Kept
-	(*Event)(nil),            // 132: raftboard.board.v1.Event
-	(*Node)(nil),             // 133: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 134: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 135: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 136: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 137: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 138: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 139: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 140: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 141: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 142: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 143: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 144: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 145: raftboard.board.v1.Result
-	(*Tally)(nil),            // 146: raftboard.board.v1.Tally
-	(*Need)(nil),             // 147: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 148: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 149: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 150: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 151: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 152: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 153: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 154: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 155: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 156: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 157: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 158: raftboard.board.v1.Job
-	(*Floor)(nil),            // 159: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 160: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 161: raftboard.board.v1.Wording
-	(*Report)(nil),           // 162: raftboard.board.v1.Report
-	(*Post)(nil),             // 163: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 164: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 165: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 166: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 167: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 168: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 169: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 170: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 171: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 172: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 173: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 174: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 175: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 176: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 177: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 178: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 179: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 180: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 181: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 182: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 183: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 184: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 185: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 186: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 187: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 188: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 190: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 191: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 192: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 193: raftboard.board.v1.LendBudget
-	(*Process)(nil),          // 194: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 195: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 196: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 197: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 198: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 199: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 200: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 201: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 202: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 203: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 204: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 205: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 206: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 207: raftboard.board.v1.Watermark
-	(*File)(nil),             // 208: raftboard.board.v1.File
-	(*FileChange)(nil),       // 209: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 210: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 211: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 212: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 213: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 214: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 215: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 216: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 217: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 218: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 219: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 220: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 221: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 222: raftboard.board.v1.AskedKeys
+	(Lineage_Withdrawn)(0),   // 16: raftboard.board.v1.Lineage.Withdrawn
+	(FollowUp_Kind)(0),       // 17: raftboard.board.v1.FollowUp.Kind
+	(*Actor)(nil),            // 18: raftboard.board.v1.Actor
+	(*Credential)(nil),       // 19: raftboard.board.v1.Credential
+	(*Stamp)(nil),            // 20: raftboard.board.v1.Stamp
+	(*Batch)(nil),            // 21: raftboard.board.v1.Batch
+	(*Command)(nil),          // 22: raftboard.board.v1.Command
+	(*Hooked)(nil),           // 23: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 24: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 25: raftboard.board.v1.Tick
+	(*Level)(nil),            // 26: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 27: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 28: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 29: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 30: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 31: raftboard.board.v1.CredentialRevoke
+	(*ForgetLanes)(nil),      // 32: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 33: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 34: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 35: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 36: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 37: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 38: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 39: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 40: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 41: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 42: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 43: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 44: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 45: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 46: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 47: raftboard.board.v1.Set
+	(*Append)(nil),           // 48: raftboard.board.v1.Append
+	(*Delete)(nil),           // 49: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 50: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 51: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 52: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 53: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 54: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 55: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 56: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 57: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 58: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 59: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 60: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 61: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 62: raftboard.board.v1.Release
+	(*Complete)(nil),         // 63: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 64: raftboard.board.v1.Fail
+	(*WorkBatch)(nil),        // 65: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 66: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 67: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 68: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 69: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 70: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 71: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 72: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 73: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 74: raftboard.board.v1.Selection
+	(*CancelItems)(nil),      // 75: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 76: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 77: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 78: raftboard.board.v1.KeyList
+	(*GroupTurn)(nil),        // 79: raftboard.board.v1.GroupTurn
+	(*QueueSet)(nil),         // 80: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 81: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 82: raftboard.board.v1.QueueRule
+	(*QueueBudget)(nil),      // 83: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 84: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 85: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 86: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 87: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 88: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 89: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 90: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 91: raftboard.board.v1.Stall
+	(*StallNotices)(nil),     // 92: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 93: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 94: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 95: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 96: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 97: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 98: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 99: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 100: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 101: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 102: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 103: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 104: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 105: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 106: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 107: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 108: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 109: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 110: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 111: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 112: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 113: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 114: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 115: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 116: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 117: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 118: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 119: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 120: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 121: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 122: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 123: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 124: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 125: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 126: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 127: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 128: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 129: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 130: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 131: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 132: raftboard.board.v1.Kept
+	(*Event)(nil),            // 133: raftboard.board.v1.Event
+	(*Node)(nil),             // 134: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 135: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 136: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 137: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 138: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 139: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 140: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 141: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 142: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 143: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 144: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 145: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 146: raftboard.board.v1.Result
+	(*Tally)(nil),            // 147: raftboard.board.v1.Tally
+	(*Need)(nil),             // 148: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 149: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 150: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 151: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 152: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 153: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 154: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 155: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 156: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 157: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 158: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 159: raftboard.board.v1.Job
+	(*Floor)(nil),            // 160: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 161: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 162: raftboard.board.v1.Wording
+	(*Report)(nil),           // 163: raftboard.board.v1.Report
+	(*Post)(nil),             // 164: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 165: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 166: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 167: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 168: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 169: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 170: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 171: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 172: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 173: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 174: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 175: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 176: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 177: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 178: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 179: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 180: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 181: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 182: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 183: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 184: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 185: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 186: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 187: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 188: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 189: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 190: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 191: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 192: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 193: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 194: raftboard.board.v1.LendBudget
+	(*Process)(nil),          // 195: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 196: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 197: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 198: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 199: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 200: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 201: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 202: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 203: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 204: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 205: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 206: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 207: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 208: raftboard.board.v1.Watermark
+	(*File)(nil),             // 209: raftboard.board.v1.File
+	(*FileChange)(nil),       // 210: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 211: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 212: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 213: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 214: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 215: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 216: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 217: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 218: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 219: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 220: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 221: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 222: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 223: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
 	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	19,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	162, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	26,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	27,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	28,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	32,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	33,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	34,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	35,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	36,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	37,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	38,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	39,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	29,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	30,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	31,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	41,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	44,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	45,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	40,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	46,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	47,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	48,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	52,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	56,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	53,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	54,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	57,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	60,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	61,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	62,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	66,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	67,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	68,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	59,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	69,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	72,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	96,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	100, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	101, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	102, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	103, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	104, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	105, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	106, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	107, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	163, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	164, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	165, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	166, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	167, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	168, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	169, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	170, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	171, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	177, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	178, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	179, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	180, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	181, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	79,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	93,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	94,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	182, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	87,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	88,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	162, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	183, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	184, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	185, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	186, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	187, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	188, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	189, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	190, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	191, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	192, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	193, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	133, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	194, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	195, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	195, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	196, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	58,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	195, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	197, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	195, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	20,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	22,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	18,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	23,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	163, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	24,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	25,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	26,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	27,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	28,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	29,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	33,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	34,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	35,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	36,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	37,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	38,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	39,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	40,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	30,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	31,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	32,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	42,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	45,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	46,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	41,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	47,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	48,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	49,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	53,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	57,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	54,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	55,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	58,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	61,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	62,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	63,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	64,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	67,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	68,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	69,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	60,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	70,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	73,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	97,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	101, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	102, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	103, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	104, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	105, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	106, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	107, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	108, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	164, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	165, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	166, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	167, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	168, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	169, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	170, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	171, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	172, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	173, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	174, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	175, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	176, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	177, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	178, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	179, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	180, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	181, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	182, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	75,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	76,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	77,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	80,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	94,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	95,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	183, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	65,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	88,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	89,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	163, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	184, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	185, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	186, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	187, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	188, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	189, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	190, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	191, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	192, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	193, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	194, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	134, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	19,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	113, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	113, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	195, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	43,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	44,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	196, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	44,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	196, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	51,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	44,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	47,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	48,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	49,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	58,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	62,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	63,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	64,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	104, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	164, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	172, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	173, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	174, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	175, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	176, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	177, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	184, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	185, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	50,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	52,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	56,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	197, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	59,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	196, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	198, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	66,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	63,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	64,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	62,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	59,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	71,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	72,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	44,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	196, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 145: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 146: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 147: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 148: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 149: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 150: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 151: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	198, // 152: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 153: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 154: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	199, // 155: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 156: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 157: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 158: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 159: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 160: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	74,  // 147: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	74,  // 148: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	74,  // 149: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	78,  // 150: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	78,  // 151: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	199, // 152: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	81,  // 153: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	83,  // 154: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	200, // 155: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	81,  // 156: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	86,  // 157: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	84,  // 158: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	83,  // 159: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	85,  // 160: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
 	1,   // 161: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	200, // 162: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	201, // 162: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
 	1,   // 163: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 164: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	200, // 165: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	201, // 166: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	91,  // 167: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 168: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	195, // 169: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 170: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 171: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 172: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 173: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 174: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 175: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 176: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	91,  // 164: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	201, // 165: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	202, // 166: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	92,  // 167: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	90,  // 168: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	196, // 169: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	124, // 170: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	44,  // 171: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	98,  // 172: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	99,  // 173: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	100, // 174: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	44,  // 175: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	100, // 176: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
 	2,   // 177: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
 	3,   // 178: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 179: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 180: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	99,  // 179: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	100, // 180: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	4,   // 181: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 182: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	202, // 183: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	112, // 182: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	203, // 183: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	10,  // 184: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 185: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	195, // 186: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 187: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 188: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 189: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 190: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	44,  // 185: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	196, // 186: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	117, // 187: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	120, // 188: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	125, // 189: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	115, // 190: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
 	6,   // 191: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
 	5,   // 192: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
 	6,   // 193: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 194: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 195: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 196: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	203, // 197: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 198: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	121, // 194: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	87,  // 195: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	124, // 196: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	204, // 197: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	123, // 198: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
 	1,   // 199: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 200: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 201: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 202: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 203: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 204: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	194, // 205: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 206: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 207: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 208: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 209: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 210: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 211: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 212: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 213: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 214: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 215: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 216: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 217: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 218: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 219: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 220: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 221: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 222: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 223: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 224: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 225: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 226: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 227: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 228: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 229: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 230: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 231: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 232: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 233: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 234: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 235: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 236: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 237: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 238: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 239: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 240: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 241: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	195, // 242: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 243: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 244: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	204, // 245: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 246: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 247: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 248: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 249: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 250: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	205, // 251: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 252: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 253: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 254: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 255: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 256: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 257: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 258: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 259: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 260: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 261: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 262: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 263: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 264: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 265: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 266: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 267: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 268: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 269: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 270: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 271: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 272: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 273: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 274: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 275: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 276: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 277: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 278: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 279: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	206, // 280: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	207, // 281: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	208, // 282: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	209, // 283: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	210, // 284: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	211, // 285: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 286: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 287: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 288: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 289: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 290: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 291: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 292: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 293: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	212, // 294: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	213, // 295: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	214, // 296: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	215, // 297: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	216, // 298: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	217, // 299: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	218, // 300: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 301: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 302: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 303: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	219, // 304: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	220, // 305: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	221, // 306: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	222, // 307: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	21,  // 308: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 309: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	310, // [310:310] is the sub-list for method output_type
-	310, // [310:310] is the sub-list for method input_type
-	310, // [310:310] is the sub-list for extension type_name
-	310, // [310:310] is the sub-list for extension extendee
-	0,   // [0:310] is the sub-list for field type_name
+	125, // 200: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	16,  // 201: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	127, // 202: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 203: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 204: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	129, // 205: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	195, // 206: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	58,  // 207: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 208: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	180, // 209: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	94,  // 210: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 211: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 212: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 213: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 214: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 215: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 216: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	135, // 217: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	134, // 218: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	19,  // 219: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	72,  // 220: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	139, // 221: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	142, // 222: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	141, // 223: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	17,  // 224: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	22,  // 225: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	121, // 226: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	147, // 227: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 228: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 229: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	162, // 230: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	121, // 231: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	145, // 232: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	129, // 233: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	149, // 234: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	146, // 235: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 236: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	147, // 237: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	148, // 238: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	129, // 239: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 240: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	87,  // 241: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	96,  // 242: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	196, // 243: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	120, // 244: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	119, // 245: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	205, // 246: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 247: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 248: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	136, // 249: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	113, // 250: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	137, // 251: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	206, // 252: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	109, // 253: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	110, // 254: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 255: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 256: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	157, // 257: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	151, // 258: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	114, // 259: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	122, // 260: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	130, // 261: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	132, // 262: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	133, // 263: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	156, // 264: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	161, // 265: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	155, // 266: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	115, // 267: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	116, // 268: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	118, // 269: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	138, // 270: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	160, // 271: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	39,  // 272: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	109, // 273: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	110, // 274: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	111, // 275: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	154, // 276: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	153, // 277: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	109, // 278: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	152, // 279: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	131, // 280: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	207, // 281: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	208, // 282: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	209, // 283: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	210, // 284: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	211, // 285: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	212, // 286: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	159, // 287: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	114, // 288: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	140, // 289: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	82,  // 290: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	143, // 291: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	144, // 292: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	90,  // 293: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	93,  // 294: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	213, // 295: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	214, // 296: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	215, // 297: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	216, // 298: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	217, // 299: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	218, // 300: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	219, // 301: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	126, // 302: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	128, // 303: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	79,  // 304: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	220, // 305: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	221, // 306: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	222, // 307: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	223, // 308: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	22,  // 309: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	136, // 310: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	311, // [311:311] is the sub-list for method output_type
+	311, // [311:311] is the sub-list for method input_type
+	311, // [311:311] is the sub-list for extension type_name
+	311, // [311:311] is the sub-list for extension extendee
+	0,   // [0:311] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20947,7 +21219,7 @@ func file_fsm_pb_board_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
-			NumEnums:      17,
+			NumEnums:      18,
 			NumMessages:   145,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -20,9 +20,9 @@ func (l *Lease) Status() ItemStatus {
 		return ItemStatus_ITEM_STATUS_PARKED
 	case l.State == LeaseState_LEASE_STATE_DONE:
 		return ItemStatus_ITEM_STATUS_DONE
-	// An item is blocked if an item in its needs is not done, if an item in its after list has not ended, or if its job waits
-	// for something other than a sleep. M42 is a bug that fault tests can turn on.
-	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting, l.Wait != "" && !l.Sleeping:
+	// An item is blocked if an item in its needs is not done, if an item in its after list has not ended, if its job waits
+	// for something other than a sleep, or if it would start from an outdated result. M42 is a bug that fault tests can turn on.
+	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting, l.Wait != "" && !l.Sleeping, l.Lineage.GetHeldUpBy() != "":
 		return ItemStatus_ITEM_STATUS_BLOCKED
 	case l.FreeTMs > 0:
 		return ItemStatus_ITEM_STATUS_DELAYED

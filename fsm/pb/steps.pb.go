@@ -157,6 +157,7 @@ type JobStep struct {
 	WallMs        int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Rev           uint64                 `protobuf:"varint,7,opt,name=rev,proto3" json:"rev,omitempty"`                              // of the board then; a step takes none of its own
 	InputsRev     uint64                 `protobuf:"varint,8,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"` // at which that attempt got the results of its prerequisites
+	Pos           uint64                 `protobuf:"varint,9,opt,name=pos,proto3" json:"pos,omitempty"`                              // its place in the order of posting, which orders it among its job's waits (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -247,6 +248,13 @@ func (x *JobStep) GetInputsRev() uint64 {
 	return 0
 }
 
+func (x *JobStep) GetPos() uint64 {
+	if x != nil {
+		return x.Pos
+	}
+	return 0
+}
+
 var File_fsm_pb_steps_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_steps_proto_rawDesc = "" +
@@ -262,7 +270,7 @@ const file_fsm_pb_steps_proto_rawDesc = "" +
 	"\brepeated\x18\x04 \x01(\tR\brepeated\"5\n" +
 	"\tStepValue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xc7\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xd9\x01\n" +
 	"\aJobStep\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -274,7 +282,8 @@ const file_fsm_pb_steps_proto_rawDesc = "" +
 	"\awall_ms\x18\x06 \x01(\x03R\x06wallMs\x12\x10\n" +
 	"\x03rev\x18\a \x01(\x04R\x03rev\x12\x1d\n" +
 	"\n" +
-	"inputs_rev\x18\b \x01(\x04R\tinputsRevB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"inputs_rev\x18\b \x01(\x04R\tinputsRev\x12\x10\n" +
+	"\x03pos\x18\t \x01(\x04R\x03posB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_steps_proto_rawDescOnce sync.Once

@@ -85,6 +85,7 @@ const (
 	Awaited_STATUS_MISSING      Awaited_Status = 4 // the board has no such item; or the pattern matches children of other jobs
 	Awaited_STATUS_REMOVED      Awaited_Status = 5 // items of the pattern were removed before the wait began, or may have been
 	Awaited_STATUS_WRONG_PERSON Awaited_Status = 6 // somebody other than the assignee completed it
+	Awaited_STATUS_INVALIDATED  Awaited_Status = 7 // it is done, and its result was invalidated (feature level 7)
 )
 
 // Enum value maps for Awaited_Status.
@@ -97,6 +98,7 @@ var (
 		4: "STATUS_MISSING",
 		5: "STATUS_REMOVED",
 		6: "STATUS_WRONG_PERSON",
+		7: "STATUS_INVALIDATED",
 	}
 	Awaited_Status_value = map[string]int32{
 		"STATUS_UNSPECIFIED":  0,
@@ -106,6 +108,7 @@ var (
 		"STATUS_MISSING":      4,
 		"STATUS_REMOVED":      5,
 		"STATUS_WRONG_PERSON": 6,
+		"STATUS_INVALIDATED":  7,
 	}
 )
 
@@ -338,13 +341,25 @@ type JobWait struct {
 	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
 	// In the record without a name.
-	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`         // as in JobStep
-	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`      // a wait has failed, and the job has not gone on since it got that answer
-	NewestWork    string `protobuf:"bytes,29,opt,name=newest_work,json=newestWork,proto3" json:"newest_work,omitempty"`       // the name of the last step or the key of the last child, once the job has gone on from a failed wait
-	KeptWork      string `protobuf:"bytes,30,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // what newest_work was when a failed wait was to begin anew; it may lack the missing results
-	DoubtfulWait  string `protobuf:"bytes,31,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // a wait that is over and has doubtful results
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	InputsRev    uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`         // as in JobStep
+	SawFailure   bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`      // a wait has failed, and the job has not gone on since it got that answer
+	NewestWork   string `protobuf:"bytes,29,opt,name=newest_work,json=newestWork,proto3" json:"newest_work,omitempty"`       // the name of the last step or the key of the last child, once the job has gone on from a failed wait
+	KeptWork     string `protobuf:"bytes,30,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // what newest_work was when a failed wait was to begin anew; it may lack the missing results
+	DoubtfulWait string `protobuf:"bytes,31,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // a wait that is over and has doubtful results
+	// Feature level 7. In the record without a name, answered_pos is that of the newest answer.
+	AnsweredPos uint64 `protobuf:"varint,33,opt,name=answered_pos,json=answeredPos,proto3" json:"answered_pos,omitempty"` // the place in the order of posting at which the job first got the answer
+	Outdated    bool   `protobuf:"varint,34,opt,name=outdated,proto3" json:"outdated,omitempty"`                          // the job has got a result from it that was withdrawn since
+	// In the record without a name.
+	WorkPos        uint64   `protobuf:"varint,35,opt,name=work_pos,json=workPos,proto3" json:"work_pos,omitempty"`         // the answered_pos of the newest answer after which the job has stored a step or posted a child
+	OutdatedBy     string   `protobuf:"bytes,36,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"` // an item whose result has made a wait outdated
+	Redo           bool     `protobuf:"varint,37,opt,name=redo,proto3" json:"redo,omitempty"`                              // somebody has asked that the job go back to its first outdated wait
+	Retired        bool     `protobuf:"varint,38,opt,name=retired,proto3" json:"retired,omitempty"`                        // the job is done, and keeps its steps and waits only in case it is redone
+	Spoiled        bool     `protobuf:"varint,39,opt,name=spoiled,proto3" json:"spoiled,omitempty"`                        // it cannot go on from its steps, because they may rest on an invalidated record
+	Lost           bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                              // it is done, and an item that it had waited for was removed, so its steps are gone
+	Forgotten      []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // the first few steps that it has forgotten when it last went back
+	ForgottenCount uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobWait) Reset() {
@@ -587,6 +602,76 @@ func (x *JobWait) GetDoubtfulWait() string {
 	return ""
 }
 
+func (x *JobWait) GetAnsweredPos() uint64 {
+	if x != nil {
+		return x.AnsweredPos
+	}
+	return 0
+}
+
+func (x *JobWait) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
+func (x *JobWait) GetWorkPos() uint64 {
+	if x != nil {
+		return x.WorkPos
+	}
+	return 0
+}
+
+func (x *JobWait) GetOutdatedBy() string {
+	if x != nil {
+		return x.OutdatedBy
+	}
+	return ""
+}
+
+func (x *JobWait) GetRedo() bool {
+	if x != nil {
+		return x.Redo
+	}
+	return false
+}
+
+func (x *JobWait) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
+}
+
+func (x *JobWait) GetSpoiled() bool {
+	if x != nil {
+		return x.Spoiled
+	}
+	return false
+}
+
+func (x *JobWait) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
+}
+
+func (x *JobWait) GetForgotten() []string {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *JobWait) GetForgottenCount() uint64 {
+	if x != nil {
+		return x.ForgottenCount
+	}
+	return 0
+}
+
 // Awaited says what a wait knows of one item. Without a name, it marks the item as a child.
 type Awaited struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -608,8 +693,12 @@ type Awaited struct {
 	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again
 	Step               string `protobuf:"bytes,15,opt,name=step,proto3" json:"step,omitempty"`                                                        // of its newest post, as in RepeatChildren
 	PaidBytes          uint64 `protobuf:"varint,17,opt,name=paid_bytes,json=paidBytes,proto3" json:"paid_bytes,omitempty"`                            // feature level 7: it counts for at least this, so that its result needs no more room
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Feature level 7.
+	Pos           uint64 `protobuf:"varint,18,opt,name=pos,proto3" json:"pos,omitempty"`             // of a mark: its place in the order of posting
+	Retired       bool   `protobuf:"varint,19,opt,name=retired,proto3" json:"retired,omitempty"`     // its job is done, so it keeps no item and no version
+	Withdrawn     bool   `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"` // the result no longer stands, and the job has been told or has withdrawn it itself
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Awaited) Reset() {
@@ -761,6 +850,27 @@ func (x *Awaited) GetPaidBytes() uint64 {
 	return 0
 }
 
+func (x *Awaited) GetPos() uint64 {
+	if x != nil {
+		return x.Pos
+	}
+	return 0
+}
+
+func (x *Awaited) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
+}
+
+func (x *Awaited) GetWithdrawn() bool {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return false
+}
+
 // AskedKeys is one block of a Bloom filter of the keys whose question has been removed (feature level 7).
 type AskedKeys struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -837,7 +947,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\xd0\a\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xee\t\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -878,13 +988,24 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\vnewest_work\x18\x1d \x01(\tR\n" +
 	"newestWork\x12\x1b\n" +
 	"\tkept_work\x18\x1e \x01(\tR\bkeptWork\x12#\n" +
-	"\rdoubtful_wait\x18\x1f \x01(\tR\fdoubtfulWait\"V\n" +
+	"\rdoubtful_wait\x18\x1f \x01(\tR\fdoubtfulWait\x12!\n" +
+	"\fanswered_pos\x18! \x01(\x04R\vansweredPos\x12\x1a\n" +
+	"\boutdated\x18\" \x01(\bR\boutdated\x12\x19\n" +
+	"\bwork_pos\x18# \x01(\x04R\aworkPos\x12\x1f\n" +
+	"\voutdated_by\x18$ \x01(\tR\n" +
+	"outdatedBy\x12\x12\n" +
+	"\x04redo\x18% \x01(\bR\x04redo\x12\x18\n" +
+	"\aretired\x18& \x01(\bR\aretired\x12\x18\n" +
+	"\aspoiled\x18' \x01(\bR\aspoiled\x12\x12\n" +
+	"\x04lost\x18( \x01(\bR\x04lost\x12\x1c\n" +
+	"\tforgotten\x18) \x03(\tR\tforgotten\x12'\n" +
+	"\x0fforgotten_count\x18* \x01(\x04R\x0eforgottenCount\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\x82\x05\n" +
+	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xe4\x05\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -907,7 +1028,10 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x13repeated_generation\x18\x0e \x01(\x04R\x12repeatedGeneration\x12\x12\n" +
 	"\x04step\x18\x0f \x01(\tR\x04step\x12\x1d\n" +
 	"\n" +
-	"paid_bytes\x18\x11 \x01(\x04R\tpaidBytes\"\x9b\x01\n" +
+	"paid_bytes\x18\x11 \x01(\x04R\tpaidBytes\x12\x10\n" +
+	"\x03pos\x18\x12 \x01(\x04R\x03pos\x12\x18\n" +
+	"\aretired\x18\x13 \x01(\bR\aretired\x12\x1c\n" +
+	"\twithdrawn\x18\x14 \x01(\bR\twithdrawn\"\xb3\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vSTATUS_DONE\x10\x01\x12\x11\n" +
@@ -915,7 +1039,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x10STATUS_CANCELLED\x10\x03\x12\x12\n" +
 	"\x0eSTATUS_MISSING\x10\x04\x12\x12\n" +
 	"\x0eSTATUS_REMOVED\x10\x05\x12\x17\n" +
-	"\x13STATUS_WRONG_PERSON\x10\x06\"5\n" +
+	"\x13STATUS_WRONG_PERSON\x10\x06\x12\x16\n" +
+	"\x12STATUS_INVALIDATED\x10\a\"5\n" +
 	"\tAskedKeys\x12\x14\n" +
 	"\x05block\x18\x01 \x01(\rR\x05block\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\fR\x04bitsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"

@@ -104,6 +104,8 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 		e.textsField(11, item.After)
 		e.filesField(12, item.Attachments)
 		e.flagField(13, item.Question)
+		e.flagField(14, item.AcceptGaps)
+		e.flagField(15, item.Signal)
 		e.u64(0)
 	}
 	e.flagField(2, o.SkipExisting)
@@ -115,6 +117,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 	e.flagField(5, o.AcceptIdentical)
 	e.flagField(6, o.Children)
 	e.textField(7, o.Step)
+	e.flagField(8, o.Named)
 }
 
 func (e *encoder) txn(o *boardpb.Txn) {

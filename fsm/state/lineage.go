@@ -20,6 +20,7 @@ type lineageIndex struct {
 	firings   links          // from an item, and from the ref of a cause, to its firings (see trigger_firing.go)
 	owed      totals         // how many items triggers owe, by the prefix of their keys
 	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
+	outdated  links          // has the outdated items as heads, without keys
 	unmatched followerCounts // pending followers that wait for a pattern's first item, by pattern
 	held      followerCounts // followers that run, by pattern
 	parked    followerCounts // followers that are parked, by each key or pattern in their After
@@ -150,6 +151,11 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	}
 	b.lineage.triggered.move(key, old.GetLineage().GetCauseItem(), l.GetLineage().GetCauseItem())
 	b.lineage.feeders.move(key, old.GetLineage().GetFeeder(), l.GetLineage().GetFeeder())
+	if was, is := lineage.IsOutdated(old), lineage.IsOutdated(l); is && !was {
+		b.lineage.outdated.add(key, "")
+	} else if was && !is {
+		b.lineage.outdated.remove(key, "")
+	}
 	b.countUnfinished(old, -1)
 	b.countUnfinished(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
@@ -173,6 +179,12 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 			b.lineage.held.add(entry, sign)
 		}
 	})
+}
+
+// OutdatedItems calls each for the keys with a prefix whose items wait to be redone or accepted, in order. It shows the newest
+// state, even on a Board of an earlier rev.
+func (b *Board) OutdatedItems(prefix string, each func(key string) bool) {
+	eachPair(treesOf(b).outdated, prefix, func(key, _ string) bool { return each(key) })
 }
 
 // ItemsOf calls each for the items that a source stands for, in the order of their keys, starting at from. user is the item that

@@ -12,7 +12,12 @@ import (
 // These tags mark optional fields in the encoding of a lease. attemptInputTag explains how fields of nested messages get theirs.
 const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13
 
-const doubtfulSourceTag = 6 // the number of the field in InputGaps; see attemptInputTag
+// The numbers of fields in InputGaps and Lineage; see attemptInputTag.
+const (
+	doubtfulSourceTag, invalidatedTag            = 6, 7
+	withdrawnTag, heldUpByTag, lacksInputTag     = 15, 16, 17
+	acceptsGapsTag, acceptedRevTag, parentPosTag = 18, 19, 20
+)
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
 	for i, p := range l.Previous {
@@ -41,7 +46,14 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 		}
 		e.str(v.Gaps.OutdatedBy)
 		e.textField(doubtfulSourceTag, v.Gaps.DoubtfulSource)
+		e.added(invalidatedTag, v.Gaps.Invalidated)
 	}
+	e.added(withdrawnTag, uint64(v.Withdrawn))
+	e.textField(heldUpByTag, v.HeldUpBy)
+	e.flagField(lacksInputTag, v.LacksInput)
+	e.flagField(acceptsGapsTag, v.AcceptsGaps)
+	e.added(acceptedRevTag, v.AcceptedRev)
+	e.added(parentPosTag, v.ParentPos)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -71,7 +83,17 @@ func (r *reader) lineage(l *boardpb.Lease) {
 		if r.has(doubtfulSourceTag) {
 			l.Lineage.Gaps.DoubtfulSource = r.str()
 		}
+		l.Lineage.Gaps.Invalidated = r.added(invalidatedTag)
 	}
+	v := l.Lineage
+	v.Withdrawn = boardpb.Lineage_Withdrawn(r.added(withdrawnTag))
+	if r.has(heldUpByTag) {
+		v.HeldUpBy = r.str()
+	}
+	v.LacksInput = r.added(lacksInputTag) != 0
+	v.AcceptsGaps = r.added(acceptsGapsTag) != 0
+	v.AcceptedRev = r.added(acceptedRevTag)
+	v.ParentPos = r.added(parentPosTag)
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.
@@ -85,7 +107,7 @@ func lineageMemory(l *boardpb.Lease) (memory int) {
 				memory += linkMemory + len(l.Key) + 2*len(head)
 			}
 		}
-		memory += len(v.Chain) + len(v.ParentPoster) + len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
+		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
 	}
 	return memory
 }
@@ -101,7 +123,7 @@ func isSoundLineage(v *boardpb.Lineage) bool {
 	}
 	hasSoundCause := v.CauseItem == "" || CheckKey(v.CauseItem) == ""
 	textsFit := len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal
-	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor)
+	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.HeldUpBy)
 	hasSoundGaps := isPatternOrEmpty(v.Gaps.GetOutdatedBy()) && isPatternOrEmpty(v.Gaps.GetDoubtfulSource())
 	hasSoundNames := hasSoundCause && hasSoundPatterns && hasSoundGaps
 	return textsFit && hasSoundNames

@@ -94,7 +94,7 @@ func (b *board) publish(at uint64) *published {
 		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
 		references: b.references.publish(), storedBytes: b.store.bytes.publish(),
-		owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),
+		outdated: b.lineage.outdated.publish(), owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),
 		awaited: b.suspend.waits.publish(), asked: b.suspend.asked.publish(),
 	})
 	if b.indexes != nil {

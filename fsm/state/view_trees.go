@@ -23,6 +23,7 @@ type publishedTrees struct {
 	naming      *stringSet
 	awaited     *stringSet
 	asked       *stringSet
+	outdated    *stringSet
 }
 
 func treesOf(b *Board) *publishedTrees { return b.trees.(*publishedTrees) }

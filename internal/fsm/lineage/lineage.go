@@ -79,6 +79,39 @@ func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
 // OutdatedBy names a source whose result no longer stands, although the item's latest attempt has used it. It is "" if there is none.
 func OutdatedBy(l *boardpb.Lease) string { return l.GetLineage().GetGaps().GetOutdatedBy() }
 
+// Standing says whether an item's result may be handed on.
+type Standing uint8
+
+// The standings of a result.
+const (
+	NoResult    Standing = iota // the item is not done
+	Good                        // it may be handed on
+	Outdated                    // it was made from something that was withdrawn, and waits to be redone or accepted
+	Invalidated                 // somebody has marked it as wrong
+	Moot                        // a trigger posted the item for a record that was withdrawn, so it counts as cancelled
+)
+
+// StandingOf is the standing of an item's result. The item may be nil. All results but the good ones have an OutdatedBy.
+func StandingOf(l *boardpb.Lease) Standing {
+	switch {
+	case l.GetState() != boardpb.LeaseState_LEASE_STATE_DONE:
+		return NoResult
+	case OutdatedBy(l) == "":
+		return Good
+	case l.Lineage.Withdrawn == boardpb.Lineage_WITHDRAWN_CAUSE:
+		return Moot
+	case l.Lineage.Withdrawn == boardpb.Lineage_WITHDRAWN_RESULT:
+		return Invalidated
+	}
+	return Outdated
+}
+
+// IsOutdated tells whether an item, which may be nil, waits to be redone or accepted. Either its result is outdated, or it is
+// unfinished and its job has saved work that is.
+func IsOutdated(l *boardpb.Lease) bool {
+	return StandingOf(l) == Outdated || l != nil && l.Lineage.GetHeldUpBy() == l.Key
+}
+
 // CauseIsOutdated tells whether a trigger posted an item for a result that has since been sent back. No retry mends that,
 // because the item's input is a copy of the old result.
 func CauseIsOutdated(v *boardpb.Lineage) bool {
