@@ -77,6 +77,10 @@ func (m *machine) settle(name string, units int) {
 				steer.CarryOn(x)
 			case x.OnlyTriggersLeft():
 				trigger.Advance(x)
+			case x.ForgottenChild() != "":
+				if key := x.ForgottenChild(); steer.CancelForgotten(x, key) {
+					x.EndForgottenChild(key)
+				}
 			default:
 				x.AdvanceFollowUps()
 			}

@@ -119,7 +119,7 @@ func Invalidate(x *state.Txn, o *boardpb.Invalidate) *boardpb.Result {
 	if !x.MakeRoom(e.Key, need) && !inReserve(x, need) {
 		return fullBoard(x, e.Key, need)
 	}
-	x.PutInvalidation(v)
+	x.PutInvalidation(v, OriginOfWork(x).Item)
 	surface := boardpb.Surface_SURFACE_KV
 	if ref.Kind == state.RefMessage {
 		surface = boardpb.Surface_SURFACE_TRANSCRIPT

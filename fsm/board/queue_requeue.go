@@ -59,7 +59,8 @@ func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation 
 }
 
 // CheckRequeue refuses to bring back an item that could not run: it has lost its input or a prerequisite, or would
-// wait for itself. It also refuses a job's retry of an item that max_rounds has parked.
+// wait for itself. It also refuses a job's retry of an item that max_rounds has parked, and an item that the board would at once
+// park or cancel again for its input.
 func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *boardpb.Result {
 	if l.State == done && lostInput(x, l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key, Field: fieldInput}
@@ -69,6 +70,9 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 	}
 	if r := refuseRound(x, l); r != nil {
 		return r
+	}
+	if x.WouldEndAgain(l) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldStillLacks}
 	}
 	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
 		return nil
@@ -83,6 +87,9 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 // delayed item keeps its count of attempts. An item that jobs have sent back too often is parked instead.
 func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	rounds := nextRounds(x, l)
+	if l.State == done && x.HasJobWaits() {
+		x.KeepAnswers(OriginOfWork(x).Item, l.Key)
+	}
 	requeue(x, l, note, rounds)
 	if l.State == done && exceedsRounds(x, rounds) {
 		parkForRounds(x, l.Key)
@@ -166,7 +173,9 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		next.Previous[i] = withOutdatedWork(p)
 	}
 	if l.State != done && x.AtLevel(state.Level5) {
-		x.ForgetSteps(next)
+		if !x.GoesBack(l.Key) {
+			x.ForgetSteps(next)
+		}
 		next.Previous[0].Stopped = true
 		inheritDepth(x, next)
 	}

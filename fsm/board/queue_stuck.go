@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // stuckFinder finds the cause that keeps a blocked item from running until somebody acts. An item waits for the items that it
@@ -29,7 +30,7 @@ func newStuckFinder(b *state.Board) stuckFinder {
 }
 
 // cause returns the item that makes l stuck, directly or through other items, or nil. A cause is a needed item that is parked
-// or cancelled, or a blocked item that comes after a pattern which no item has matched. It may be l itself. The depth-first
+// or cancelled, an outdated item, or a blocked item that comes after a pattern which no item has matched. It may be l itself. The depth-first
 // search uses its own stack, because a chain of items may be as long as the board.
 func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 	switch {
@@ -90,8 +91,14 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" {
 		return l, nil
 	}
+	if lineage.IsOutdated(l) && f.board.AtLevel(state.Level7) {
+		return l, nil
+	}
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
 		return nil, nil
+	}
+	if l.Lineage.GetHeldUpBy() != "" {
+		return outdatedSource(f.board, l), nil
 	}
 	for _, key := range unmetNeeds(f.board, l, state.MaxNeeds) {
 		rest = append(rest, obstruction{name: key})
@@ -103,7 +110,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	// stuck.
 	if l.Wait != "" && l.FreeTMs == 0 {
 		f.board.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
-			if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && f.board.Lease(a.Item).Pending() {
+			if item := f.board.Lease(a.Item); a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && (item.Pending() || lineage.IsOutdated(item)) {
 				rest = append(rest, obstruction{name: a.Item})
 			}
 			return true
@@ -114,6 +121,22 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 		rest = append(rest, obstruction{name: feeder.Key})
 	}
 	return nil, rest
+}
+
+// outdatedSource returns the item whose result holds l up. It is l itself if that item is gone, as the cause of a triggered item may be.
+func outdatedSource(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
+	p, _ := state.ParsePattern(l.Lineage.HeldUpBy)
+	if source := b.Lease(l.Lineage.HeldUpBy); lineage.OutdatedBy(source) != "" {
+		return source
+	}
+	source := l
+	b.OutdatedItems(p.Prefix(), func(key string) bool {
+		if item := b.Lease(key); state.Covers(p, item) {
+			source = item
+		}
+		return source == l
+	})
+	return source
 }
 
 func isPending(s boardpb.ItemStatus) bool {

@@ -19,7 +19,7 @@ var (
 	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel, usesLevel7: (*boardpb.CancelItems).GetChildren})
 	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry, usesLevel4: (*boardpb.RetryItems).GetDependents, usesLevel5: (*boardpb.RetryItems).GetForgetSteps,
 		usesLevel7: func(o *boardpb.RetryItems) bool { return o.GetOutdated() || o.GetFromStep() != "" }})
-	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
+	editItemsOp = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
 		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
 		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }, usesLevel7: (*boardpb.EditItems).GetAccept})

@@ -106,6 +106,9 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 	if w.copyOf == nil && next.Lineage != nil {
 		lineage.Change(next, func(v *boardpb.Lineage) { v.Event, v.CauseItem, v.CauseGeneration = 0, "", 0 })
 	}
+	if was := next.Lineage.GetWithdrawn(); was != 0 && was != boardpb.Lineage_WITHDRAWN_RESULT && w.copyOf == nil {
+		lineage.Change(next, func(v *boardpb.Lineage) { v.Withdrawn = 0 })
+	}
 	// A restore from a backup counts DelayMs from the time at which the input was written. The new input is written now, so
 	// take off the time that has already passed.
 	if replaced != nil {

@@ -22,7 +22,7 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	if r.Message != "" || r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	switch r.Message, r.Hint = explainQueue(r); {
+	switch r.Message, r.Hint = explainOutdated(r); {
 	case r.Field == boardpb.FieldAnswerFull:
 		r.Message, r.Hint = explainAnswerFull()
 	case r.PassedOver():

@@ -46,6 +46,14 @@ const (
 	awaitedLeft   = boardpb.FollowUp_KIND_AWAITED
 	gatherLeft    = boardpb.FollowUp_KIND_GATHER
 	waitsLeft     = boardpb.FollowUp_KIND_JOB_WAITS
+
+	invalidatedLeft = boardpb.FollowUp_KIND_INVALIDATED
+	usersLeft       = boardpb.FollowUp_KIND_USERS
+	usesLeft        = boardpb.FollowUp_KIND_USES
+	rewindLeft      = boardpb.FollowUp_KIND_REWIND
+	retireLeft      = boardpb.FollowUp_KIND_RETIRE
+	cancelLeft      = boardpb.FollowUp_KIND_CANCEL
+	startLeft       = boardpb.FollowUp_KIND_START
 )
 
 // isKindAboveLevel4 tells whether a kind of follow-up needs feature level 5 or higher. The kinds are numbered in the order of
@@ -167,6 +175,18 @@ func (x *Txn) AdvanceFollowUps() {
 		x.dropWaits(first)
 	case feederLeft:
 		x.advanceFeeder(first)
+	case invalidatedLeft:
+		x.advanceInvalidated(first)
+	case usersLeft:
+		x.advanceUsers(first)
+	case usesLeft:
+		x.dropUses(first.Key, first.From)
+	case rewindLeft:
+		x.advanceRewind(first)
+	case retireLeft:
+		x.advanceRetiring(first)
+	case startLeft:
+		x.advanceStart(first)
 	default:
 		x.advanceTogether(advancing)
 	}
@@ -311,7 +331,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= waitsLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= startLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists

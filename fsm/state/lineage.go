@@ -64,9 +64,10 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	if keepsStatusAtNewRev && x.AtLevel(Level5) && needsStatusRev(l) {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
 	}
-	if !hasLineage(l) || !x.AtLevel(Level5) {
+	if !x.AtLevel(Level5) || !hasLineage(l) {
 		return
 	}
+	forgetVerdicts(old, l)
 	// Only a pending follower waits for a feeder.
 	if l.Lineage.GetFeeder() != "" && len(activeAfter(l)) == 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })
@@ -86,7 +87,23 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 		}
 	}
 	if isHeld(l) && !isHeld(old) {
-		x.noteGaps(l)
+		x.noteGaps(old, l)
+	}
+}
+
+// forgetVerdicts clears in l what held only for the result, or for the parking, that the item has just left behind.
+func forgetVerdicts(old, l *boardpb.Lease) {
+	v := l.Lineage
+	if leavesResult := isDone(old) && !isDone(l); leavesResult && (v.GetAcceptedRev() > 0 || v.GetWithdrawn() == resultWithdrawn) {
+		lineage.Change(l, func(v *boardpb.Lineage) {
+			v.AcceptedRev = 0
+			if v.Withdrawn == resultWithdrawn {
+				v.Withdrawn = 0
+			}
+		})
+	}
+	if v.GetLacksInput() && l.Status() != boardpb.ItemStatus_ITEM_STATUS_PARKED {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.LacksInput = false })
 	}
 }
 
@@ -96,8 +113,14 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 		return
 	}
 	isDeleted := old.GetPosted() && !l.GetPosted()
-	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack {
-		x.outdate(old)
+	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack && x.mayHaveUnmarkedUsers(old) {
+		x.outdate(old, withdrawal{rev: x.changeRev()})
+	}
+	// When an item becomes done, or a good result is sent back, its users are blocked or unblocked, and so pass the gate anyway.
+	was, is := lineage.StandingOf(old), lineage.StandingOf(l)
+	passGate := was == lineage.NoResult || was == lineage.Good && is == lineage.NoResult
+	if was != is && !passGate && !handsOnAnyResult(x) {
+		x.recheckUsers(l.Key)
 	}
 	if x.HasTriggers() || x.b.firingBytes > 0 {
 		x.followFeeders(old, l)
@@ -124,7 +147,9 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 	if resultRef == "" {
 		return l
 	}
-	if mayRestOnOthers := hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations(); mayRestOnOthers {
+	l = x.withCitedMark(l, resultRef)
+	hasWaits := x.JobWait(l.Key, "") != nil && !handsOnAnyResult(x)
+	if mayRestOnOthers := hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations(); mayRestOnOthers || hasWaits {
 		x.recordAncestry(l, resultRef, lostInputs)
 	}
 	return l
@@ -133,6 +158,10 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 // noteRemoval runs when an item is removed. l may be nil.
 func (x *Txn) noteRemoval(l *boardpb.Lease) {
 	x.rememberQuestion(l)
+	if l.GetPosted() {
+		x.recheckFollowers(l.Key)
+		x.dropUses(l.Key, "")
+	}
 	if isDone(l) && x.AtLevel(Level5) {
 		x.countGone(l)
 		x.handDownCause(l)

@@ -60,6 +60,9 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 	v := &boardpb.Ancestry{Ref: keyRef(splitRef(resultRef)), Incomplete: lostInputs, Rev: x.Rev()}
 	add := func(item *boardpb.Lease) {
 		x.s.budget.Spend(3 * budget.Read)
+		if wasLeftOut(item, l) {
+			return
+		}
 		if item.GetResultRef() != "" {
 			v.Refs = append(v.Refs, keyRef(splitRef(item.ResultRef)))
 			// If this source of l was done again after l was granted, l began with an earlier result, which is not listed.
@@ -89,11 +92,20 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 			add(x.itemOf(l, source))
 		}
 	}
+	if listedAll := x.eachAwaitedResult(l.Key, room, func(ref string) { v.Refs = append(v.Refs, keyRef(splitRef(ref))) }); !listedAll {
+		v.Incomplete = true
+	}
 	slices.Sort(v.Refs)
 	v.Refs = slices.Compact(v.Refs)
 	if !isEmptyAncestry(v) {
 		ancestryTable.put(x, v.Ref, v, false)
 	}
+}
+
+// wasLeftOut tells whether the result of a source was invalidated or moot already when the held item l began.
+func wasLeftOut(source, l *boardpb.Lease) bool {
+	standing := lineage.StandingOf(source)
+	return (standing == lineage.Invalidated || standing == lineage.Moot) && source.Lineage.OutdatedRev < lineage.StatusRev(l)
 }
 
 // restOnInput runs when a version is invalidated. If that version is the input of a done item, it adds the version to the

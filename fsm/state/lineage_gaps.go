@@ -10,19 +10,30 @@ import (
 )
 
 // An item's sources are the items that it needs, comes after, or was triggered by. An item may run although some of their results
-// are missing: a source was removed, or is parked, or is outdated because it was made from a result that a retry has sent back.
-// These are the item's gaps. Each grant of the item records them, so that the worker is told. A grant also records the first
-// source whose result has a warning, which is called a doubtful source. The item's own result then gets a warning too, so a
-// warning passes down a chain of items. The next grant looks at the sources afresh, but keeps a warning that came through a
-// trigger.
+// are missing: a source is parked, or somebody has accepted that one was removed or invalidated. These are the item's gaps. Each
+// grant records them, so that the worker is told, and the result is then incomplete. A grant also records the first source whose
+// result is incomplete, which is called a doubtful source, so that the mark passes down a chain of items. The next grant looks at
+// the sources afresh, but keeps a mark that came through a trigger.
+//
+// The gate (lineage_start.go) keeps an item from starting on an outdated result. An item that was ready before feature level 7 has
+// not passed it, so a grant looks for such results too, and marks the attempt as outdated.
 
 // noteGaps stores in an item that is being granted what its input lacks.
-func (x *Txn) noteGaps(l *boardpb.Lease) {
+func (x *Txn) noteGaps(old, l *boardpb.Lease) {
 	if len(l.Needs)+len(l.After) == 0 && l.Lineage.GetGaps() == nil {
 		return
 	}
 	gaps := x.gapsOf(l)
-	hasNone := gaps.Gone+gaps.PerhapsGone+gaps.Parked == 0 && gaps.OutdatedBy == "" && gaps.DoubtfulSource == ""
+	if l.Lineage.GetWithdrawn() != 0 || x.JobWait(l.Key, "").GetOutdatedBy() != "" {
+		gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, l.Key)
+	}
+	// The steps of earlier attempts may have used the inputs that this one lacks.
+	before := l.Lineage.GetGaps()
+	lacksMore := gaps.Gone > before.GetGone() || gaps.Invalidated > before.GetInvalidated()
+	if lacksMore && takesGaps(l) && old != nil {
+		x.ForgetSteps(old)
+	}
+	hasNone := gaps.Gone+gaps.PerhapsGone+gaps.Parked+gaps.Invalidated == 0 && gaps.OutdatedBy == "" && gaps.DoubtfulSource == ""
 	if hasNone && l.Lineage.GetGaps() == nil {
 		return
 	}
@@ -74,11 +85,12 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			if source.Link == lineage.Needs {
 				x.needs = append(x.needs, describeNeed(source.Name, item))
 			}
-			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
+			outdated = lineage.StandingOf(item) == lineage.Outdated
+			invalidated := lineage.StandingOf(item) == lineage.Invalidated
 			doubtful = lineage.HasDoubtfulResult(item)
 			gone := item == nil || x.lostResult(item)
 			parked := item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
-			isGap := gone || parked
+			isGap := gone || parked || invalidated
 			// Each gap counts once. One that a pattern matches is counted with that pattern, below.
 			if !isGap || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
 				break
@@ -87,9 +99,12 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 				counted = map[string]bool{}
 			}
 			counted[source.Name] = true
-			if gone {
+			switch {
+			case gone:
 				gaps.Gone++
-			} else {
+			case invalidated:
+				gaps.Invalidated++
+			default:
 				gaps.Parked++
 			}
 		}
@@ -107,12 +122,17 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		}
 		gaps.Gone += gone
 		gaps.PerhapsGone += perhaps
-		gaps.Parked += uint64(x.afterGroup(p.text).now().parked)
+		counts := x.afterGroup(p.text).now()
+		gaps.Parked += uint64(counts.parked)
+		gaps.Invalidated += uint64(counts.invalidated)
 	}
 	return gaps
 }
 
 func describeNeed(key string, item *boardpb.Lease) *boardpb.Need {
+	if lineage.StandingOf(item) == lineage.Invalidated { // the job runs without it
+		return &boardpb.Need{Key: key, Purged: true}
+	}
 	return &boardpb.Need{Key: key, ResultRef: item.GetResultRef(), Purged: item == nil}
 }
 
@@ -159,13 +179,14 @@ func (x *Txn) lostResult(l *boardpb.Lease) bool {
 
 // NoteLostResults runs before a key is deleted or purged. It counts the results under that key as gone, although their items stay.
 func (x *Txn) NoteLostResults(key string) {
-	if x.b.lineage.runs.patterns.empty() {
+	if x.b.lineage.runs.patterns.empty() && (x.b.after.followed == 0 || handsOnAnyResult(x)) {
 		return
 	}
 	x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		l := x.Lease(e.ForClaim.GetKey())
 		if resultKey, version := splitRef(l.GetResultRef()); resultKey == key && version == e.Version {
 			x.countGone(l)
+			x.recheckFollowers(l.Key)
 		}
 		return false // so that AnyHeader visits every version
 	})

@@ -13,9 +13,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// To send a result back is to retry its done item. Everything that was made from that result, directly or through other items, is
-// then marked as outdated. The marks are stored, so they outlast the removal of the items in between. If a later attempt uses a
-// marked result, gapsOf marks that attempt too.
+// A result is withdrawn when it is invalidated, or sent back by a retry of its done item. Everything that was made from it, directly
+// or through other items, is then marked as outdated. The marks are stored, so they outlast the removal of the items in between.
+// Jobs that have waited for a result hear of it as of any other change (see suspend_withdrawn.go).
 //
 // The words of this file:
 //   - A user of a result is an item that has used it.
@@ -23,14 +23,45 @@ import (
 //   - A firing is the record of an event for which triggers still owe items. It gets a mark as those items would.
 //   - A ref names one version of a key. Indexes put "kv:" before it.
 
+// withdrawal is the retry or invalidation that a mark goes back to.
+type withdrawal struct {
+	rev     uint64 // a fork of this rev has the mark, however many commits later it was set
+	ownItem string // the item whose job has invalidated the record; it gets no mark
+}
+
+func withdrawalOf(f *boardpb.FollowUp) withdrawal { return withdrawal{f.CauseRev, f.CauseItem} }
+
+// putWithdrawal stores a follow-up that passes a withdrawal on. If it replaces one, it stands for both withdrawals.
+func (x *Txn) putWithdrawal(f *boardpb.FollowUp, w withdrawal) {
+	if !handsOnAnyResult(x) {
+		f.CauseRev, f.CauseItem = w.rev, strings.Clone(w.ownItem)
+		if old := x.followUp(f.Kind, f.Key); old != nil {
+			f.CauseRev = min(w.rev, old.CauseRev)
+			if old.CauseItem != w.ownItem {
+				f.CauseItem = ""
+			}
+		}
+	}
+	x.putFollowUp(f)
+}
+
+// mayHaveUnmarkedUsers tells whether the users of a done item have to be marked when its result is withdrawn or becomes outdated.
+// If the result is not good any more, they have been marked, and somebody may have accepted them since.
+func (x *Txn) mayHaveUnmarkedUsers(l *boardpb.Lease) bool {
+	return lineage.StandingOf(l) == lineage.Good || isDone(l) && handsOnAnyResult(x)
+}
+
 // outdate leaves follow-ups that mark the users of a done item.
-func (x *Txn) outdate(l *boardpb.Lease) {
+func (x *Txn) outdate(l *boardpb.Lease, w withdrawal) {
 	// begin starts the follow-up for head, which is l's key or a pattern that matches it. The field Made records the attempt
 	// that made the result. An existing follow-up for head starts again only for an earlier result, which more items may have used.
 	begin := func(head string) {
-		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || endedEarlier(l, made) {
-			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
-				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}})
+		switch begun := x.followUp(outdatedLeft, head); {
+		case begun == nil || endedEarlier(l, begun.Made):
+			x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
+				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}}, w)
+		case begun.CauseItem != "" && begun.CauseItem != w.ownItem:
+			x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head, Made: begun.Made}, w)
 		}
 	}
 	for _, walk := range x.WaitersOf(l) {
@@ -38,7 +69,7 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 	}
 	// The index naming leads from a version to the results that were made from it.
 	if ref := "kv:" + l.ResultRef; x.b.lineage.ancestry.naming.has(ref) {
-		x.outdateVersion(ref, lineage.StatusRev(l))
+		x.outdateVersion(ref, lineage.StatusRev(l), w)
 	}
 	x.firingsFor(l, x.outdateFiring)
 }
@@ -50,8 +81,8 @@ func endedEarlier(l *boardpb.Lease, other *boardpb.Previous) bool {
 
 // outdateVersion leaves a follow-up that marks the users of one version. The follow-up's key has the rev before the ref, so that
 // older versions go first. Each version is then visited once, however many ways lead to it.
-func (x *Txn) outdateVersion(ref string, rev uint64) {
-	x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)})
+func (x *Txn) outdateVersion(ref string, rev uint64, w withdrawal) {
+	x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)}, w)
 }
 
 func (x *Txn) outdateFiring(f *boardpb.Firing) {
@@ -137,10 +168,13 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 // advanceOutdated continues a follow-up that marks users. It makes one pass over each index of users. A held user that ends
 // meanwhile is not missed, because it moves to an index whose pass comes later.
 func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
-	x.s.budget.Spend(budget.Change)
-	passes := x.passesOverUsers(f)
 	// f.Key is a key, a pattern, or a rev and a ref with a space between them. The slice cuts off such a rev.
-	source := f.Key[strings.IndexByte(f.Key, ' ')+1:]
+	x.advancePasses(f, f.Key[strings.IndexByte(f.Key, ' ')+1:], x.passesOverUsers(f))
+}
+
+// advancePasses takes a follow-up through the users of source in some indexes, as far as this commit can.
+func (x *Txn) advancePasses(f *boardpb.FollowUp, source string, passes []userPass) {
+	x.s.budget.Spend(budget.Change)
 	from := f.From // the user at which the pass goes on; "" after a pass that has reached its end
 	taken := 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
@@ -153,11 +187,11 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 			passes[pass].visit(key)
 			return true
 		})
-		if x.followUp(outdatedLeft, f.Key) != f { // a visit has restarted this follow-up, for an earlier result
+		if x.followUp(f.Kind, f.Key) != f { // a visit has restarted this follow-up, for an earlier result
 			return
 		}
 		if from != "" {
-			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: f.Key, From: from, Pass: pass, Made: f.Made})
+			x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Pass: pass, Made: f.Made, CauseRev: f.CauseRev, CauseItem: f.CauseItem})
 			return
 		}
 	}
@@ -174,12 +208,12 @@ type userPass struct {
 // gone, so a follow-up for the ref of a result goes through the Ancestry records instead.
 func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	if _, ref, isVersion := strings.Cut(f.Key, " "); isVersion {
-		return x.passesOverAncestry(ref)
+		return x.passesOverAncestry(ref, withdrawalOf(f))
 	}
 	for _, index := range x.b.userIndexes() {
 		passes = append(passes, userPass{&index.pairs, func(key string) {
 			if user := x.Lease(key); x.lacksOutdatedMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
-				x.markOutdated(user, f.Key)
+				x.markOutdated(user, f.Key, withdrawalOf(f))
 			}
 		}})
 	}
@@ -188,33 +222,34 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 
 // passesOverAncestry lists the passes for the ref of a result. If that version has been removed, it also marks the version's
 // firings. It does so at once, because they are few.
-func (x *Txn) passesOverAncestry(ref string) []userPass {
+func (x *Txn) passesOverAncestry(ref string, w withdrawal) []userPass {
 	removed := !x.b.keeps(ref)
-	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(result string) { x.outdateResultOf(ref, removed, result) }}
+	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(result string) { x.outdateResultOf(ref, removed, result, w) }}
 	if !removed {
 		return []userPass{results}
 	}
 	x.outdateFiringsOf(ref)
 	// The inputs of the items that a trigger posted for ref cite it.
-	triggered := userPass{&x.b.citing, func(input string) { x.outdateIfTriggeredBy(ref, input) }}
+	triggered := userPass{&x.b.citing, func(input string) { x.outdateIfTriggeredBy(ref, input, w) }}
 	return []userPass{results, triggered}
 }
 
 // outdateResultOf handles one result that was made from the outdated version ref. refRemoved says that ref has been removed.
-func (x *Txn) outdateResultOf(ref string, refRemoved bool, result string) {
+func (x *Txn) outdateResultOf(ref string, refRemoved bool, result string, w withdrawal) {
 	key, version := splitRef(strings.TrimPrefix(result, "kv:"))
 	header := x.HeaderAt(key, version)
 	// If the result has been removed, its own users are marked in turn. The revs must rise on the way, because an imported board
 	// may have a cycle.
 	if header == nil && x.b.ancestryOf(result).Rev > x.b.ancestryOf(ref).GetRev() {
-		x.outdateVersion(result, x.b.ancestryOf(result).Rev)
+		x.outdateVersion(result, x.b.ancestryOf(result).Rev, w)
 		return
 	}
-	// Otherwise, if ref has been removed and this is still the result of an unmarked item, that item is marked.
+	// Otherwise the item is marked, if this is still its result. The links between items mostly lead to it too, but an edit may have
+	// cut those.
 	user := x.Lease(cmp.Or(header.GetForClaim().GetKey(), key))
-	if refRemoved && result == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
-		source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
-		x.markOutdated(user, source)
+	if (refRemoved || !handsOnAnyResult(x)) && result == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
+		source, number := splitRef(strings.TrimPrefix(ref, "kv:"))
+		x.markOutdated(user, cmp.Or(x.HeaderAt(source, number).GetForClaim().GetKey(), source), w)
 	}
 }
 
@@ -230,11 +265,11 @@ func (x *Txn) outdateFiringsOf(ref string) {
 }
 
 // outdateIfTriggeredBy marks the item with this input, if a trigger posted it for the version ref and it has no mark yet.
-func (x *Txn) outdateIfTriggeredBy(ref, input string) {
+func (x *Txn) outdateIfTriggeredBy(ref, input string, w withdrawal) {
 	key, _ := splitRef(strings.TrimPrefix(input, "kv:"))
 	v := x.Lease(key).GetLineage()
 	if hasUnmarkedCause(v) && x.OriginOf(key).Cause == ref {
-		x.markOutdated(x.Lease(key), v.CauseItem)
+		x.markOutdated(x.Lease(key), v.CauseItem, w)
 	}
 }
 
@@ -258,13 +293,24 @@ func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made
 
 // markOutdated marks user as outdated by the source named by. It leaves the item's rev as it is, because retention and the
 // commands cancel, retry and edit go by that rev.
-func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
+func (x *Txn) markOutdated(user *boardpb.Lease, by string, w withdrawal) {
+	if user.Key == w.ownItem {
+		return
+	}
 	x.s.budget.Spend(2 * changePrice(user))
+	passesOn := x.mayHaveUnmarkedUsers(user)
+	w.rev = cmp.Or(w.rev, x.Head())
 	user = CloneLease(user)
-	lineage.Change(user, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = by, x.Head() })
+	lineage.Change(user, func(v *boardpb.Lineage) {
+		if v.Gaps.OutdatedBy == "" || !isDone(user) || handsOnAnyResult(x) {
+			v.OutdatedRev = w.rev
+		}
+		v.Gaps.OutdatedBy = by
+	})
+	x.followCause(user)
 	x.PutLease(user)
-	if isDone(user) {
-		x.outdate(user)
+	if passesOn {
+		x.outdate(user, w)
 	}
 }
 
@@ -274,6 +320,6 @@ func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
 		return v
 	}
 	l := &boardpb.Lease{Lineage: v}
-	lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = "", 0 })
+	lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn = "", 0, 0 })
 	return l.Lineage
 }

@@ -158,14 +158,24 @@ func (x *Txn) joinRuns(follower *boardpb.Lease) {
 	})
 }
 
-// goneFor counts the removed items of a follower's run, and of later ones.
-func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
+// runsOfFollower lists a follower's own run of a pattern, and the later ones.
+func (x *Txn) runsOfFollower(follower *boardpb.Lease, entry string) []*boardpb.PatternRun {
 	v := x.runs(entry)
-	own := lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos })
-	for _, run := range v.Runs[own:] {
+	return v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):]
+}
+
+// goneFor counts the removed items of those runs.
+func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
+	for _, run := range x.runsOfFollower(follower, entry) {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}
 	return gone, perhaps
+}
+
+// lostSincePosted tells whether an input was removed from a follower's run after the follower was posted. Of earlier removals the
+// board cannot tell whether they belong to that run, so those only make the result incomplete.
+func (x *Txn) lostSincePosted(follower *boardpb.Lease, entry string) bool {
+	return slices.ContainsFunc(x.runsOfFollower(follower, entry), func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
 }
 
 // eachRunsOf calls each for the patterns with a record that cover an item, in their order.
@@ -211,7 +221,7 @@ func (x *Txn) endRuns(follower *boardpb.Lease) {
 		if len(v.Runs) > maxRuns {
 			oldest, next := v.Runs[0], v.Runs[1]
 			oldest.PerhapsGone += oldest.Gone + next.PerhapsGone
-			oldest.Gone = next.Gone
+			oldest.Gone, oldest.RemovedPos = next.Gone, max(oldest.RemovedPos, next.RemovedPos)
 			v.Runs = slices.Delete(v.Runs, 1, 2)
 		}
 	})
@@ -222,9 +232,16 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // a lost result was counted when it was lost
 		return
 	}
+	if lineage.StandingOf(l) == lineage.Moot { // it is nobody's input
+		return
+	}
 	x.eachRunsOf(l, func(entry string) {
 		v := x.editRuns(entry)
-		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.StatusRev(l) })].Gone++
+		run := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.StatusRev(l) })]
+		run.Gone++
+		if !handsOnAnyResult(x) {
+			run.RemovedPos = x.NextQueuePos()
+		}
 		x.handOverInvalidations(l, entry)
 	})
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // Retention removes done items by itself, as the setting keep_done asks. But a follower, which is an item that comes after
-// others, gets the files of their results. So retention "spares" those items: it keeps them until the follower is done or
+// others, reads their results. So retention "spares" those items: it keeps them until the follower is done or
 // cancelled. A user who sets keep_done relies on the room that it frees, so spared items are removed all the same when the board
-// gets near a limit. In this file, an entry is a key or a pattern in a follower's After list.
+// gets near a limit, and the follower is then parked. In this file, an entry is a key or a pattern in a follower's After list.
 
 // Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. The percentage is higher
 // while a follower runs. That follower has been told which files it gets, and the room that its own claim and log take must not
@@ -61,20 +61,23 @@ func (b *board) wants(entry string, rev uint64) bool {
 	return rev > b.runsOf(entry).GetSparesAfterRev() && (b.followers.has(entry) || b.lineage.parked[entry] > 0)
 }
 
-// SpareExpired keeps an expired item if a follower waits for its files, and tells whether it has.
+// SpareExpired keeps an expired item if a follower waits for it, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
-	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed+len(x.b.lineage.parked) == 0 {
+	if !x.AtLevel(Level5) || x.b.after.followed+len(x.b.lineage.parked) == 0 {
 		return false
 	}
-	if !isDone(l) || len(x.HeaderAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
+	if handsOnAnyResult(x) && !x.hasResultFiles(l) {
 		return false
 	}
 	// entries collects the keys and patterns under which a follower may wait for l.
 	entries := []string{l.Key}
-	x.eachRunsOf(l, func(entry string) { entries = append(entries, entry) })
-	for _, g := range x.groupsMatching(l.Key) { // eachRunsOf misses followers that were posted at feature level 4
-		if Covers(g.pattern, l) {
-			entries = append(entries, g.pattern.text)
+	// An item without a result stays only for a follower that names its key, which would otherwise take it for a lost input.
+	if isDone(l) && lineage.StandingOf(l) != lineage.Moot {
+		x.eachRunsOf(l, func(entry string) { entries = append(entries, entry) })
+		for _, g := range x.groupsMatching(l.Key) { // eachRunsOf misses followers that were posted at feature level 4
+			if Covers(g.pattern, l) {
+				entries = append(entries, g.pattern.text)
+			}
 		}
 	}
 	const noUpload = 0
@@ -85,6 +88,10 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 		}
 	}
 	return false
+}
+
+func (x *Txn) hasResultFiles(l *boardpb.Lease) bool {
+	return x.HasAttachments() && isDone(l) && len(x.HeaderAt(splitRef(l.ResultRef)).GetAttachments()) > 0
 }
 
 // spareFor records that an item is spared for an entry. With the entry "", the item is no longer spared.

@@ -24,14 +24,15 @@ func (x *Txn) Invalidation(ref string) *boardpb.Invalidation {
 // HasInvalidations tells whether any record had a mark before this Txn.
 func (x *Txn) HasInvalidations() bool { return markTable.on(x.b).len() > 0 }
 
-// PutInvalidation marks a record; who and when is filled in here.
-func (x *Txn) PutInvalidation(v *boardpb.Invalidation) {
+// PutInvalidation marks a record; who and when is filled in here. ownItem is the item whose job does so, or "".
+func (x *Txn) PutInvalidation(v *boardpb.Invalidation, ownItem string) {
 	v.Rev, v.TMs, v.WallMs = x.Rev(), x.T(), x.Wall()
 	v.Author, v.ActingFor, v.Loop = Principal(x.cmd.GetActor()), x.actingBy(), x.cmd.GetLoop()
 	v.Execution = x.head.execution
 	x.head.liveBytes += MarkBytes(v)
 	markTable.put(x, v.Ref, v, false)
 	x.restOnInput(v.Ref)
+	x.withdrawInvalidated(v.Ref, ownItem)
 }
 
 // MarkBytes is what an invalidation counts for against the board's cap.

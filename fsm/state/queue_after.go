@@ -29,7 +29,7 @@ type afterGroup struct {
 	countedBelow string
 }
 
-type afterCounts struct{ items, pending, parked, outdated, doubtful int }
+type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful int }
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
@@ -50,8 +50,10 @@ func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 		switch {
 		case l.Pending():
 			c.pending += sign
-		case isDone(l) && lineage.OutdatedBy(l) != "":
+		case lineage.StandingOf(l) == lineage.Outdated:
 			c.outdated += sign
+		case lineage.StandingOf(l) == lineage.Invalidated:
+			c.invalidated += sign
 		case !isDone(l) && !l.Cancelled:
 			c.parked += sign
 		}
@@ -67,7 +69,8 @@ func (g *afterGroup) now() afterCounts {
 		return afterCounts{}
 	}
 	c, d := g.counts, g.staged
-	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated, c.doubtful + d.doubtful}
+	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated,
+		c.invalidated + d.invalidated, c.doubtful + d.doubtful}
 }
 
 // busy tells whether the group blocks its followers, because it has pending items or is still being counted.
@@ -357,6 +360,7 @@ func (x *Txn) RecountAfter() {
 	// A follower may wait for an item whose completion fires a trigger (a feeder). The fork may lack that trigger, so each such
 	// follower searches again.
 	eachPair(&x.b.lineage.feeders.pairs, "", func(_, follower string) bool { x.seekFeeder(follower); return true })
+	x.recheckInputs()
 }
 
 // countForFollowers adds a committed lease to the counts of the groups that match it, or with sign -1 takes it out.

@@ -11,9 +11,9 @@ import (
 // This file finds the items that may have used the result of another item, so that a retry of that item can redo them or mark
 // them as outdated.
 
-// doneAfter returns the After of an item that is done, and nil for any other item.
+// doneAfter returns the After of an item that is done, or parked for what its input lacks. It is nil for any other item.
 func doneAfter(l *boardpb.Lease) []string {
-	if !isDone(l) {
+	if !isDone(l) && !l.GetLineage().GetLacksInput() {
 		return nil
 	}
 	return l.After

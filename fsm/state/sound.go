@@ -148,7 +148,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundFinished(l), "the host with the finished work of %q is not valid", key)
 		s.must(l.DiskLimits <= leaseinfo.AllDiskLimits, "the disk limits of %q are not valid", key)
-		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
+		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l) || l.Cancelled), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}

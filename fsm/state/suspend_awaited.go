@@ -24,16 +24,20 @@ const (
 )
 
 // endingOf is the status that a wait records for an item, which may be nil.
-func endingOf(l *boardpb.Lease) boardpb.Awaited_Status {
+func (x *Txn) endingOf(l *boardpb.Lease) boardpb.Awaited_Status {
 	switch {
 	case !l.GetPosted():
 		return boardpb.Awaited_STATUS_MISSING
 	case l.Pending():
 		return awaitedPending
+	case lineage.StandingOf(l) == lineage.Outdated && !handsOnAnyResult(x): // until it is redone or accepted
+		return awaitedPending
+	case lineage.StandingOf(l) == lineage.Invalidated:
+		return boardpb.Awaited_STATUS_INVALIDATED
+	case l.Cancelled, lineage.StandingOf(l) == lineage.Moot:
+		return boardpb.Awaited_STATUS_CANCELLED
 	case isDone(l):
 		return awaitedDone
-	case l.Cancelled:
-		return boardpb.Awaited_STATUS_CANCELLED
 	}
 	return boardpb.Awaited_STATUS_PARKED
 }
@@ -43,13 +47,18 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 	if x.b.suspend.waits.pairs.Len() == 0 {
 		return
 	}
-	if planted.Bug("M70") && endingOf(l) == boardpb.Awaited_STATUS_PARKED { // the bug: a parked child wakes nobody
+	if planted.Bug("M70") && x.endingOf(l) == boardpb.Awaited_STATUS_PARKED { // the bug: a parked child wakes nobody
 		return
 	}
 	switch {
 	case l.Posted && !old.GetPosted():
 		x.tellWaitsFrom(l.Key, "", x.GrowthOfWaits(l.Key))
-	case endingOf(old) != endingOf(l), old.GetAssignee() != l.Assignee:
+	// A mark passes from child to parent, and a chain of those may be too long for one commit.
+	case isDone(old) && isDone(l) && x.endingOf(old) != x.endingOf(l):
+		if x.b.suspend.waits.has(l.Key) {
+			x.putFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: l.Key, OwedBytes: x.followUp(awaitedLeft, l.Key).GetOwedBytes()})
+		}
+	case x.endingOf(old) != x.endingOf(l), old.GetAssignee() != l.Assignee:
 		x.tellWaitsFrom(l.Key, "", 0)
 	}
 }
@@ -72,6 +81,7 @@ func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 			x.tellWait(proto.CloneOf(w), key, room)
 		} else if w.GetState() == waitOver {
 			x.noteMendedItem(w, key)
+			x.noteWithdrawnResult(x.JobWait(w.Key, w.Name), key)
 		}
 		return true
 	})
@@ -120,7 +130,7 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 		prefix := heads[i] + "\x00"
 		x.b.suspend.waits.pairs.Ascend(max(prefix, from), func(pair string) bool {
 			id, found := strings.CutPrefix(pair, prefix)
-			if parent, name, _ := strings.Cut(id, "\x00"); found && parent != key {
+			if parent, name, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00"); found && parent != key {
 				x.s.budget.Spend(2 * budget.Read)
 				w := x.JobWait(parent, name)
 				if heads[i] != key && isOthersChild(w, x.Lease(key)) {
@@ -153,7 +163,7 @@ const (
 func (x *Txn) noteAwaited(w *boardpb.JobWait, key string, room *allowance) recordChange {
 	l := x.Lease(key)
 	old := x.Awaited(w.Key, w.Name, key)
-	a := x.newAwaited(w, key, endingOf(l))
+	a := x.newAwaited(w, key, x.endingOf(l))
 	// An assignee that is recorded already wins: first that of this wait, then that of the record of the item as the job's
 	// child, which has the wait name "".
 	a.Assignee = cmp.Or(old.GetAssignee(), x.Awaited(w.Key, "", key).GetAssignee(), l.GetFirstAssignee(), l.GetAssignee())
@@ -250,8 +260,9 @@ func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each
 	}
 	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
 		if w != nil && leaseinfo.KeepsAnswer(w) {
-			ref := x.Awaited(w.Key, w.Name, l.Key).GetResultRef()
-			if ref != "" && (goesBack || ref != l.ResultRef) {
+			a := x.Awaited(w.Key, w.Name, l.Key)
+			isKept := a.GetWithdrawn() && !w.Outdated
+			if ref := a.GetResultRef(); ref != "" && !isKept && (goesBack || ref != l.ResultRef) {
 				each(x.Lease(w.Key))
 			}
 		}

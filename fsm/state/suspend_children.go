@@ -29,7 +29,7 @@ func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	x.noteNewestWork(parent.Key, mark.Item)
 	mark.Key = x.JobWait(parent.Key, "").Key // the wait without a name is the job's own record
 	mark.Generation = parent.Generation
-	mark.Rev = x.PendingRev()
+	mark.Rev, mark.Pos = x.PendingRev(), x.takePlace(parent.Key)
 	x.putAwaited(mark)
 }
 

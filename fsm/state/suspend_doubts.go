@@ -9,19 +9,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A job may go on after one of its waits has failed, and a retry may later let that wait begin anew. The steps and children that
-// the job has made meanwhile then stay. The board cannot tell whether they were made without the missing results, or are the paid
-// work of a parallel branch. So it keeps them, and flags the job's result as doubtful. A job that waits for a doubtful result is
-// flagged too.
+// A job that waits for an incomplete ("doubtful") result makes one itself. The flag for that is DoubtfulWait, in the JobWait with the
+// name "", which holds what concerns the job as a whole.
 //
-// The flags are KeptWork and DoubtfulWait. They are in the JobWait with the name "", which holds what concerns the job as a
-// whole.
+// Below feature level 7, a job keeps its steps and children when a failed wait begins anew, and the flag KeptWork says so.
 
 const maxWorkNameBytes = max(boardpb.MaxStepNameBytes, MaxKeyBytes)
 
 // noteNewestWork remembers the name of a step, or the key of a child, that a job has made after it went on from a failed wait.
 func (x *Txn) noteNewestWork(key, name string) {
-	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 {
+	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 && handsOnAnyResult(x) {
 		job = proto.CloneOf(job)
 		job.NewestWork = strings.Clone(name)
 		x.putJobWait(job)
@@ -30,7 +27,7 @@ func (x *Txn) noteNewestWork(key, name string) {
 
 // noteKeptWork runs when a failed wait is to begin anew, although the job has gone on from it. It flags the job's newest work.
 func (x *Txn) noteKeptWork(key string) {
-	if job := x.JobWait(key, ""); job.KeptWork != job.NewestWork {
+	if job := x.JobWait(key, ""); job.KeptWork != job.NewestWork && handsOnAnyResult(x) {
 		job = proto.CloneOf(job)
 		job.KeptWork = job.NewestWork
 		x.putJobWait(job)

@@ -10,8 +10,8 @@ import (
 // A job may wait for other items, and the wait fails if it ends without the results of some. A retry of the job normally lets its
 // failed waits begin anew.
 //
-// But a job that has stored a step or posted a child since the failure has "gone on" from it, and that work may depend on the
-// failure. The wait then keeps its answer, with two exceptions. One is that the failure of the wait has ended the job. The other
+// But a job that has stored a step or posted a child since the failure has "gone on" from it, and would have to forget that work.
+// The wait then keeps its answer, with two exceptions. One is that the failure of the wait has ended the job. The other
 // is that an item whose result was missing has been "mended", which means that it was retried or has finished late.
 //
 // The JobWait with the name "" holds what concerns the job as a whole.
@@ -20,6 +20,10 @@ import (
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	next := proto.CloneOf(w)
 	next.AnsweredGeneration, next.JobRetried = o.Generation, false
+	if w.AnsweredGeneration == 0 && !handsOnAnyResult(x) {
+		next.AnsweredPos = x.takeQueuePos()
+		x.editJob(w.Key, func(job *boardpb.JobWait) { job.AnsweredPos = next.AnsweredPos })
+	}
 	if o.Partial && leaseinfo.LacksResults(w) {
 		next.Partial = true
 	}
@@ -67,7 +71,7 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 	}
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
 		// The job counts how often it has gone on. failed.TimesGoneOn is that count when the fatal wait began, and w.GoneOnAt is
-		// the count when the job went on from w. If that came later, forget it. The job's work stays, and noteKeptWork flags it.
+		// the count when the job went on from w. If that came later, forget it.
 		wentOnLater := w.GoneOnAt > failed.TimesGoneOn
 		if wentOnLater && !w.Partial {
 			w = proto.CloneOf(w)
@@ -80,6 +84,9 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 
 // reopenFailedWaits runs when an item that has waits is retried.
 func (x *Txn) reopenFailedWaits(key string) {
+	if job := x.JobWait(key, ""); !job.GetRetired() {
+		x.AskRedo(key)
+	}
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
 		if leaseinfo.LacksResults(w) {
 			w = proto.CloneOf(w)
@@ -93,7 +100,7 @@ func (x *Txn) reopenFailedWaits(key string) {
 // has finished late. A worker's late result counts only if the job has ended or was retried: while the job simply goes on, it is
 // no sign that somebody wants the wait repeated. A person's late answer to a question always counts.
 func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
-	if w.Mended || !leaseinfo.MayBeginAnew(w) {
+	if w.Mended || !x.mayBeginAnew(w) {
 		return
 	}
 	recorded := x.Awaited(w.Key, w.Name, key)
@@ -120,15 +127,18 @@ func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 
 // reopenIfDue stores a changed copy of a failed wait. It lets the wait begin anew if the job was retried and the answer may change.
 func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
-	mayChange := !leaseinfo.KeepsAnswer(w) || w.Mended && leaseinfo.MayBeginAnew(w)
-	if w.JobRetried && mayChange {
-		if w.GoneOnAt > 0 {
-			x.noteKeptWork(w.Key)
-		}
-		x.forgetDoubtsOf(w)
-		w.State = waitInterrupted
-		w.UntilTMs, w.OverRev, w.AnsweredGeneration, w.GoneOnAt = 0, 0, 0, 0
-		w.Partial, w.Mended, w.JobRetried = false, false, false
+	mayChange := !leaseinfo.KeepsAnswer(w) || w.Mended && x.mayBeginAnew(w)
+	if !w.JobRetried || !mayChange {
+		x.putJobWait(w)
+		return
 	}
-	x.putJobWait(w)
+	if w.GoneOnAt > 0 {
+		x.noteKeptWork(w.Key)
+	}
+	x.reopenWait(w)
+}
+
+// mayBeginAnew tells whether retries can make a wait that is over begin again.
+func (x *Txn) mayBeginAnew(w *boardpb.JobWait) bool {
+	return leaseinfo.MayBeginAnew(w) || leaseinfo.LacksResults(w) && !handsOnAnyResult(x)
 }

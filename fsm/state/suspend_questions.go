@@ -39,29 +39,34 @@ func (x *Txn) cancelQuestionsOf(f *boardpb.FollowUp, questions []string) {
 		l := x.Lease(key)
 		isNeededByItems := l.Dependents > 0 || x.FollowerCount(key) > 0
 		if !isHeld(l) && !isNeededByItems && !x.hasJobFor(key) {
-			x.cancelQuestion(l)
+			x.cancelUnheld(l, abandonedReason)
 		}
 	}
 }
 
-func (x *Txn) cancelQuestion(l *boardpb.Lease) {
+// cancelUnheld cancels, in the board's own name, an unfinished item that nobody holds.
+func (x *Txn) cancelUnheld(l *boardpb.Lease, reason string) {
 	// A follow-up normally runs in the mode "settling", in which it has no events and takes no rev. A cancellation needs both.
 	x.settling = false
 	next := x.CloneLease(l)
 	next.State, next.Cancelled = boardpb.LeaseState_LEASE_STATE_PARKED, true
-	next.EndedBy, next.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, abandonedReason
+	next.EndedBy, next.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, reason
 	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
 	x.PutLease(next)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_CANCEL, Surface: boardpb.Surface_SURFACE_LEASE, Key: strings.Clone(l.Key),
-		Generation: l.Generation, Cause: next.EndedBy, Reason: abandonedReason})
+		Generation: l.Generation, Cause: next.EndedBy, Reason: reason})
 }
 
 // hasJobFor tells whether a job still has an item as a child or in a wait.
 func (x *Txn) hasJobFor(key string) (found bool) {
 	eachPair(&x.b.suspend.waits.pairs, key+"\x00", func(_, id string) bool {
+		if strings.HasPrefix(id, retiredPrefix) { // these come last
+			return false
+		}
 		x.s.budget.Spend(budget.Read)
 		job, name, _ := strings.Cut(id, "\x00")
-		found = x.Awaited(job, name, key) != nil
+		a := x.Awaited(job, name, key)
+		found = a != nil && !a.Retired
 		return !found
 	})
 	return found

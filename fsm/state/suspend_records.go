@@ -44,7 +44,7 @@ func jobWaitBytes(w *boardpb.JobWait) uint64 {
 	}
 	id := len(w.Key) + len(w.Name)
 	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
-	names := len(w.NewestWork) + len(w.KeptWork) + len(w.DoubtfulWait)
+	names := len(w.NewestWork) + len(w.KeptWork) + len(w.DoubtfulWait) + len(w.OutdatedBy) + textBytes(w.Forgotten)
 	return uint64(jobWaitOverhead + 3*id + patterns + names + textBytes(w.Circle))
 }
 
@@ -62,6 +62,9 @@ func awaitedBytes(a *boardpb.Awaited) uint64 {
 }
 
 func pinnedRefs(a *boardpb.Awaited) []string {
+	if a.GetRetired() {
+		return nil
+	}
 	return withRef(withRef(nil, a.GetResultRef()), a.GetInputRef())
 }
 
@@ -136,7 +139,12 @@ func (b *board) followAwaited(id string, old, a *boardpb.Awaited) {
 			watch.countAsked(b, wait, is, +1)
 		}
 	}
-	s.waits.move(wait, awaitedKey(old), awaitedKey(a))
+	if old.GetRetired() == a.GetRetired() {
+		s.waits.move(indexedWait(wait, a), awaitedKey(old), awaitedKey(a))
+	} else {
+		s.waits.move(indexedWait(wait, old), awaitedKey(old), "")
+		s.waits.move(indexedWait(wait, a), "", awaitedKey(a))
+	}
 	s.asked.move(wait, askedKey(old), askedKey(a))
 	for _, ref := range pinnedRefs(old) {
 		s.pins.remove(ref, id)
@@ -157,7 +165,8 @@ func awaitedKey(a *boardpb.Awaited) string {
 // askedKey is the key of the awaited item if that has an assignee and has not ended. Otherwise it is "", as it is for the record
 // of a child, which has no wait name.
 func askedKey(a *boardpb.Awaited) string {
-	if a.GetAssignee() == "" || a.Name == "" || a.Status != awaitedPending {
+	isOfLiveWait := a.GetName() != "" && !a.Retired
+	if !isOfLiveWait || a.Assignee == "" || a.Status != awaitedPending {
 		return ""
 	}
 	return a.Item
@@ -192,7 +201,7 @@ func (x *Txn) commitAwaited(at uint64) {
 	for _, ch := range awaitedTable.staged(x).list {
 		old, _ := awaitedTable.on(b).get(ch.key)
 		var item *boardpb.Lease
-		if comesOrGoes := old == nil || ch.drop; comesOrGoes && b.schema.Retains() {
+		if comesOrGoes := old == nil || ch.drop || old.Retired != ch.v.Retired; comesOrGoes && b.schema.Retains() {
 			itemKey := ch.key[strings.LastIndexByte(ch.key, 0)+1:] // the last part of the id
 			item = b.lease(itemKey)
 		}
@@ -208,8 +217,19 @@ func (x *Txn) commitAwaited(at uint64) {
 	commitPlain(x, at, awaitedTable, (*encoder).awaited)
 }
 
-func (b *board) isAwaited(key string) bool {
-	return b.suspend.waits.pairs.Len() > 0 && b.suspend.waits.has(key)
+func (b *board) isAwaited(key string) bool { return b.firstWaitFor(key) != "" }
+
+// firstWaitFor is the id of a wait for a key, or of its mark as a child, or "". Retired records do not count.
+func (b *board) firstWaitFor(key string) (id string) {
+	if b.suspend.waits.pairs.Len() > 0 {
+		eachPair(&b.suspend.waits.pairs, key+"\x00", func(_, first string) bool {
+			if !strings.HasPrefix(first, retiredPrefix) {
+				id = first
+			}
+			return false
+		})
+	}
+	return id
 }
 
 // HasJobWaits tells whether any job of the board may have waits or children.
@@ -229,8 +249,8 @@ func (x *Txn) KeptFor(key string) (parent string) {
 		return false
 	}
 	eachPair(&x.b.suspend.pins.pairs, key+"@", first)
-	if l := x.Lease(key); isDone(l) || l.GetChildOf() != 0 {
-		eachPair(&x.b.suspend.waits.pairs, key+"\x00", first)
+	if l, id := x.Lease(key), x.b.firstWaitFor(key); id != "" && (isDone(l) || l.GetChildOf() != 0) {
+		first(key, id)
 	}
 	return parent
 }

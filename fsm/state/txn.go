@@ -234,6 +234,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.updateLineage(old, l)
 	x.linkNeeds(old, l)
 	flipped := x.linkAfter(old, l)
+	x.checkStart(old, l)
 	x.countForRules(old, l)
 	forgetDiskLimits(old, l)
 	x.placeInQueue(l)

@@ -14,7 +14,7 @@ import (
 )
 
 // A step is a saved part of a job: a named value that a later attempt at the same item reads instead of doing the work again.
-// This file stores the steps, and drops them when the item is done or its inputs have changed.
+// This file stores the steps, and drops them when the item is done or its inputs have changed. suspend_retired.go has the exception.
 
 var jobStepTable = new(plainTable[storedStep]) // constant: the table, indexed by item and name
 
@@ -52,7 +52,7 @@ func (v storedStep) whole() *boardpb.JobStep {
 
 func stepWithValue(v *boardpb.JobStep, value []byte) *boardpb.JobStep {
 	return &boardpb.JobStep{Key: v.Key, Name: v.Name, Value: value, Generation: v.Generation, Author: v.Author,
-		WallMs: v.WallMs, Rev: v.Rev, InputsRev: v.InputsRev}
+		WallMs: v.WallMs, Rev: v.Rev, InputsRev: v.InputsRev, Pos: v.Pos}
 }
 
 func (x *Txn) commitJobSteps(at uint64) { commitPlain(x, at, jobStepTable, (*encoder).storedStep) }
@@ -111,7 +111,7 @@ func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 	if len(step.Value) > 0 {
 		// Key and Name are slices of id, so they share its memory.
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,
-			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
+			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l), Pos: x.takePlace(l.Key)})
 		x.head.large.Add(len(step.Value))
 		x.head.liveBytes += jobStepBytes(v)
 		const drop = false
@@ -204,9 +204,14 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 	}
 	var spent bool
 	switch {
-	// The record is deleted, or the item has just been completed or removed.
-	case l == nil, isDone(l) && !isDone(old), old.Posted && !l.Posted:
+	// The record is deleted, or the item has just been removed.
+	case l == nil, old.Posted && !l.Posted:
 		spent = true
+	case isDone(l) && !isDone(old):
+		spent = !x.retire(l)
+	// The result of a job that has kept its steps is sent back.
+	case isDone(old) && !isDone(l) && x.JobWait(l.Key, "").GetRetired():
+		spent = !x.GoesBack(l.Key)
 	// A new attempt cannot use steps that rest on older results of the item's prerequisites.
 	case isHeld(l):
 		spent = l.Generation != old.Generation && len(l.Needs)+len(l.After) > 0 && x.hasNewerResults(l)

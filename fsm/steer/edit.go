@@ -19,6 +19,9 @@ type editor struct {
 }
 
 func edit(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
+	if op.Accept {
+		return accept(x, op)
+	}
 	e := editor{
 		step:   newStep(x, op.Items, ready, delayed, blocked, parked), // these statuses are the default
 		op:     op,

@@ -7,3 +7,6 @@ import "raftboard/fsm/state"
 // retryIsNarrowerThanUnpark tells whether a retry leaves two cases to the operations unpark and reopen: a supervisor who brings back
 // the items of others, and a key that was claimed without a post.
 func retryIsNarrowerThanUnpark(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
+// retryLeavesParents tells whether a retry with dependents only names the jobs that have waited for a result, instead of redoing them.
+func retryLeavesParents(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

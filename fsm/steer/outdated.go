@@ -25,12 +25,13 @@ type source struct {
 	goesBack   bool            // this command sends its present result back
 	walks      []state.Waiters // iterators over the possible users that are still to be searched
 	hasSkipped bool            // walks[0] has skipped an item that another source may make outdated
+	jobsFrom   string          // where the search for the jobs that have waited for it goes on, once the walks are over
 }
 
-// sourceOf begins the search for the users of l. An item of generation 0 was never claimed, so it has no users.
+// sourceOf begins the search for the users of l. An item of generation 0 was never claimed, so only a wait can have used it.
 func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
 	if l.Generation == 0 {
-		return source{item: l}
+		return source{item: l, goesBack: goesBack && !retryLeavesParents(r.x)}
 	}
 	return source{item: l, goesBack: goesBack, walks: r.x.WaitersOf(l)}
 }
@@ -54,6 +55,13 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 					return user
 				}
 				s.hasSkipped = true
+			// The board has parked the item for an invalidated input, which this one may have been.
+			case user.Lineage.GetLacksInput() && r.dependents && s.item.Pending():
+				r.found[key] = true
+				return user
+			// Somebody has accepted the item since the result was sent back.
+			case !s.goesBack && user.Lineage.GetAcceptedRev() > s.item.Retried.GetRev() && lineage.StandingOf(user) == lineage.Good:
+				s.hasSkipped = true
 			// The item is neither running nor done, so it has not used the result.
 			case user.Status() != done && user.Status() != held:
 			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
@@ -67,6 +75,25 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		r.exhausted[walk.Rewound()] = !s.hasSkipped
 	}
 	return nil
+}
+
+// nextUser is nextOutdated, followed by the jobs that have waited for the source.
+func (r retrier) nextUser(s *source) *boardpb.Lease {
+	if user := r.nextOutdated(s); user != nil {
+		return user
+	}
+	for {
+		job, next, visited := r.x.NextJobUsing(s.item, s.goesBack, s.jobsFrom)
+		s.jobsFrom = cmp.Or(next, s.jobsFrom)
+		r.descended += visited
+		if job == nil {
+			return nil
+		}
+		if !r.found[job.Key] && !job.Cancelled && job.Key != r.ownItem {
+			r.found[job.Key] = true
+			return job
+		}
+	}
 }
 
 // isStale tells whether a trigger has posted the item user for a result of the source that was or is being sent back. It leaves
@@ -117,9 +144,11 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 }
 
 // countOutdatedJobs counts the jobs that have waited for l and got a result that was sent back, or is about to be if goesBack is
-// true. No retry redoes those jobs: the answer of a wait never changes, and a job that started afresh would post and pay for all
-// its children again.
+// true.
 func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
+	if r.dependents && !retryLeavesParents(r.x) { // they are redone
+		return
+	}
 	visited := r.x.JobsWithOldResult(l, goesBack, waitsPerStep-r.waitsVisited, func(job *boardpb.Lease) {
 		// A running job that also has l as a prerequisite is redone with the other dependents, so it does not stay outdated.
 		isStoppedForNeed := r.dependents && job.Status() == held && slices.Contains(job.Needs, l.Key)
@@ -243,15 +272,24 @@ func (r retrier) findWitness(user *boardpb.Lease, p state.Pattern) (witness stri
 	return witness
 }
 
+// sourceOfUser begins the search for the users of an item that is to be redone, which sends its own result back too. If the item
+// cannot run again, its users would only be stuck behind it, and so stay as they are.
+func (r retrier) sourceOfUser(l *boardpb.Lease) source {
+	const goesBack = true
+	if r.x.HasLostSteps(l.Key) {
+		return source{item: l}
+	}
+	return r.sourceOf(l, goesBack)
+}
+
 // redoOutdated redoes the users of root, and their users in turn. It takes the farthest first, so that the next step can still
 // reach the rest from root.
 func (r retrier) redoOutdated(root source) (finished bool) {
-	const goesBack = true // redoing a user sends its own result back too
 	// These go into the tally only when the search finishes. Otherwise the next step would count the same items again.
 	var forbidden, skipped uint64
 	for path := []source{root}; !r.full(); {
 		top := &path[len(path)-1]
-		user := r.nextOutdated(top)
+		user := r.nextUser(top)
 		if user == nil {
 			r.tally.Withdrawn += r.x.WithdrawOwed(top.item, top.goesBack, r.items.DryRun, r.mayWithdrawOwed)
 		}
@@ -264,14 +302,13 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 		// The item on top of the path has no users left, so redo that item itself.
 		case user == nil:
 			path = path[:len(path)-1]
-			cause := path[len(path)-1].item.Key
-			if !r.redoOne(top.item, cause) && !r.selects(top.item) {
+			if !r.redoOne(top.item, path[len(path)-1].item) && !r.selects(top.item) {
 				skipped++
 			}
 		case r.mayChange(user) && r.inScope(user):
 			// A dry run must finish in this step from here on. In several steps, it would count shared dependents more than once.
 			r.unbounded = r.items.DryRun
-			path = append(path, r.sourceOf(user, goesBack))
+			path = append(path, r.sourceOfUser(user))
 		case !r.selects(user): // a selected item is counted when the step reaches its key
 			forbidden++
 		}
@@ -279,11 +316,11 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 	return false
 }
 
-// redoOne queues l again, because it has used a result of the item cause. If a trigger has posted l for that result, it cancels l
+// redoOne queues l again, because it has used a result of the item used. If a trigger has posted l for that result, it cancels l
 // instead. It returns false if l cannot run again.
-func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
+func (r retrier) redoOne(l, used *boardpb.Lease) bool {
 	const goesBack = true
-	selected := r.selects(l)
+	selected, cause := r.selects(l), used.Key
 	note := "it used a result of " + cause + " that was sent back"
 	l = r.x.Lease(l.Key) // this step may have changed the record since it found the item
 	if l.Lineage.GetCauseItem() == cause {
@@ -291,7 +328,7 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 		r.withdraw(l, cause)
 		return true
 	}
-	if l.Status() == done && r.check(l) != nil {
+	if r.checkRedo(l) != nil {
 		return false
 	}
 	r.countOutdatedJobs(l, goesBack)
@@ -307,7 +344,9 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	}
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
-		board.Redo(r.x, l, note)
+		r.x.KeepAnswers(r.ownItem, l.Key)
+		r.x.OutdateAnswersWith(l.Key, used)
+		r.redo(l, note)
 	}
 	return true
 }

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // retrier runs one step of a retry: as much of the command as fits into one commit. outdated.go has the part that deals
@@ -16,9 +17,11 @@ type retrier struct {
 	*step
 	note    string
 	afresh  bool            // the jobs lose their saved steps
+	from    string          // the step or wait from which the job runs again
 	entered map[string]bool // the keys and patterns that retryPrerequisites has searched in this step
 
 	dependents bool                   // also redo the outdated items: those that have used a discarded result
+	redoes     bool                   // select the outdated items, instead of statuses
 	ownItem    string                 // the item whose job sent this command, if any
 	found      map[string]bool        // the outdated items that this step has met
 	counted    map[string]bool        // the items that are in the tally as outdated
@@ -28,13 +31,14 @@ type retrier struct {
 
 func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
-		dependents: op.Dependents, found: map[string]bool{}, counted: map[string]bool{},
+		from: op.FromStep, redoes: op.Outdated, dependents: op.Dependents, found: map[string]bool{}, counted: map[string]bool{},
 		exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	if !retryIsNarrowerThanUnpark(x) {
 		// A finished claim without a post often guards something that must happen once, so a pattern does not undo it.
 		r.takesUnposted = r.single() || len(op.Items.Keys) > 0
 		// A supervisor gives items another chance, but discards nobody's results or saved steps.
-		r.mayUnpark = state.HasRole(x.Command().Actor, boardpb.Role_ROLE_SUPERVISOR) && !op.Dependents && !op.ForgetSteps
+		discards := op.Dependents || op.ForgetSteps || op.Outdated || op.FromStep != ""
+		r.mayUnpark = state.HasRole(x.Command().Actor, boardpb.Role_ROLE_SUPERVISOR) && !discards
 	}
 	// An earlier step or command may have retried an item and left its dependents, so visit items of any status.
 	r.anyStatus = op.Dependents
@@ -47,6 +51,12 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	}
 	if r.upToRev == 0 {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
+	}
+	if r.redoes {
+		return r.runWhere(lineage.IsOutdated, board.FieldNotOutdated, r.visitOutdated)
+	}
+	if r.from != "" && len(op.Items.Statuses) == 0 {
+		r.statuses = []boardpb.ItemStatus{ready, delayed, blocked, parked, cancelled, done}
 	}
 	visitsUnselected := func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) }
 	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, visitsUnselected)
@@ -101,12 +111,12 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
 }
 
-// skip ends the visit of an item that cannot be retried. A caller who named only that key gets the refusal.
-func (r retrier) skip(why *boardpb.Result) (finished bool, refused *boardpb.Result) {
-	if r.single() {
+// skip ends the visit of an item that cannot be changed. A caller who named only that key gets the refusal.
+func (s *step) skip(why *boardpb.Result) (finished bool, refused *boardpb.Result) {
+	if s.single() {
 		return true, why
 	}
-	r.tally.Skipped++
+	s.tally.Skipped++
 	return true, nil
 }
 
@@ -122,8 +132,14 @@ func (r retrier) check(l *boardpb.Lease) *boardpb.Result {
 }
 
 func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
+	if r.redoes {
+		return r.redoSelected(l)
+	}
 	if refused := r.check(l); refused != nil {
 		return refused
+	}
+	if r.from != "" && !r.x.HasStepOrAnswer(l.Key, r.from) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldNoSuchStep}
 	}
 	if l.Status() == done && !r.dependents && r.x.AtLevel(state.Level4) {
 		defer r.scanSince(r.descended)
@@ -138,6 +154,9 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 		if r.afresh {
 			r.x.ForgetSteps(l)
 		}
+		if r.from != "" {
+			r.x.RewindTo(l.Key, r.from)
+		}
 		board.Requeue(r.x, l, r.note)
 	}
 	return nil
@@ -150,18 +169,23 @@ type descent struct {
 	from  string   // if waits[0] is a pattern: the key at which its search goes on
 }
 
-func descentOf(l *boardpb.Lease) descent {
-	return descent{key: l.Key, waits: slices.Concat(l.Needs, l.After)}
+func (r retrier) descentOf(l *boardpb.Lease) descent {
+	d := descent{key: l.Key, waits: slices.Concat(l.Needs, l.After)}
+	// An outdated item may also have its mark from a child, or from the cause of its trigger.
+	if by := lineage.OutdatedBy(l); r.redoes && by != "" {
+		d.waits = append(d.waits, by)
+	}
+	return d
 }
 
 // retryPrerequisites retries the selected items that l waits for, and theirs before them. Otherwise a worker could
 // claim l between two steps, and run it on old results. It keeps its own stack, because a chain may be very long.
 func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 	r.entered[l.Key] = true
-	for path := []descent{descentOf(l)}; !r.full(); {
+	for path := []descent{r.descentOf(l)}; !r.full(); {
 		if next := r.nextPrerequisite(&path[len(path)-1]); next != nil {
 			r.entered[next.Key] = true
-			path = append(path, descentOf(next))
+			path = append(path, r.descentOf(next))
 			continue
 		}
 		key := path[len(path)-1].key
@@ -174,10 +198,18 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 	return false
 }
 
+// goesFirst tells whether a prerequisite, which may be nil, is retried before the item that waits for it.
+func (r retrier) goesFirst(l *boardpb.Lease) bool {
+	if r.redoes {
+		return lineage.IsOutdated(l) && r.mayChange(l) && r.inScope(l)
+	}
+	return r.selects(l) && r.mayChange(l)
+}
+
 // nextPrerequisite returns the next item that must be retried before the item d.key, or nil.
 func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 	consider := func(key string) {
-		if l := r.x.Lease(key); !r.entered[key] && r.selects(l) && r.mayChange(l) {
+		if l := r.x.Lease(key); !r.entered[key] && r.goesFirst(l) {
 			next = l
 		}
 	}
@@ -191,7 +223,7 @@ func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 			p, _ := state.ParsePattern(entry)
 			r.x.ItemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
 				r.descended++
-				if slices.Contains(r.statuses, status) && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
+				if statusFits := r.redoes || slices.Contains(r.statuses, status); statusFits && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
 					consider(key)
 				}
 				return next == nil && strings.HasPrefix(key, p.Prefix())

@@ -60,6 +60,8 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 		l := x.CloneLease(x.Lease(e.Key))
 		l.Lineage = f.Lineage
 		x.PutLease(l)
+	} else if t.Event == onWrite {
+		x.MootIfInvalidated(e.Key, f.Ref)
 	}
 	// Since the event, the trigger may have been removed, or replaced by another of the same name.
 	if now := x.Trigger(t.Name); now != nil && now.Rev == t.Rev {

@@ -146,11 +146,11 @@ func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 // HasDoubtfulResult tells whether an item, which may be nil, is done and has a warning about its input, steps or waits.
 // An outdated input does not count, because that has a mark of its own, which already passes from item to item.
 func HasDoubtfulResult(l *boardpb.Lease) bool {
-	if l.GetState() != boardpb.LeaseState_LEASE_STATE_DONE {
+	if standing := StandingOf(l); standing != Good && standing != Outdated { // the others are nobody's input
 		return false
 	}
 	gaps := l.Lineage.GetGaps()
-	lackedInput := gaps.GetGone()+gaps.GetPerhapsGone()+gaps.GetParked()+gaps.GetFeeders() > 0
+	lackedInput := gaps.GetGone()+gaps.GetPerhapsGone()+gaps.GetParked()+gaps.GetFeeders()+gaps.GetInvalidated() > 0
 	return lackedInput || cmp.Or(gaps.GetDoubtfulSource(), l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
 }
 

@@ -1,0 +1,37 @@
+package board
+
+import (
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The cases of refusals about outdated items, in Result.Field. All have the code wrong_state.
+const (
+	FieldNothingToAccept = "nothing_to_accept"
+	FieldNotOutdated     = "not_outdated"
+	FieldNoSuchStep      = "no_such_step"
+	FieldLostSteps       = "lost_steps"  // an item that a done job had waited for was removed
+	fieldStillLacks      = "still_lacks" // a retry would not mend what the board has parked or cancelled the item for
+)
+
+// explainOutdated words those refusals. It passes any other answer on to explainQueue.
+func explainOutdated(r *boardpb.Result) (message, hint string) {
+	switch r.Field {
+	case FieldNothingToAccept:
+		return fmt.Sprintf("%s has nothing to accept: it is neither outdated nor kept from running by its input, and an invalidated result can only be redone", r.Key),
+			"see how it stands: {why $key}"
+	case FieldNotOutdated:
+		return r.Key + " is not outdated, or was posted by a trigger that will post another item instead", "see how it stands: {why $key}"
+	case FieldNoSuchStep:
+		return fmt.Sprintf("the job of %s has no stored step and no answered wait of this name", r.Key),
+			"look up the name in its steps and waits, or start it afresh: {retry-afresh $key}"
+	case FieldLostSteps:
+		return fmt.Sprintf("%s cannot go on from its steps, because an item that it had waited for was removed", r.Key),
+			"accept its result, or run it and all its children again: {retry-done $key}"
+	case fieldStillLacks:
+		return fmt.Sprintf("%s would not run, because its input is still removed, sent back or invalidated", r.Key),
+			"redo or post what it lacks, or accept the item to run it all the same; {why $key} says more"
+	}
+	return explainQueue(r)
+}

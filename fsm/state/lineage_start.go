@@ -1,0 +1,271 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// An item must not start from a result that is not good. This file is the gate that every item passes on its way into the queue,
+// however it is connected with others. The gate blocks the item by its field HeldUpBy. An outdated input keeps it blocked until
+// somebody redoes or accepts that input. All other verdicts need events or several commits, so a follow-up carries them out.
+
+// verdict is what must happen to a free item.
+type verdict uint8
+
+const (
+	mayStart   verdict = iota
+	isHeldUp           // it waits for somebody to redo or accept an outdated result
+	lacksInput         // it is parked
+	isMoot             // it is cancelled
+	mustGoBack         // its job forgets what it has made from an outdated answer
+)
+
+const (
+	causeWithdrawn  = boardpb.Lineage_WITHDRAWN_CAUSE
+	inputWithdrawn  = boardpb.Lineage_WITHDRAWN_INPUT
+	resultWithdrawn = boardpb.Lineage_WITHDRAWN_RESULT
+)
+
+// ruling is a verdict, with the key or pattern that has led to it.
+type ruling struct {
+	verdict verdict
+	by      string
+	isGone  bool // with lacksInput: the input was removed, and not invalidated
+}
+
+// checkStart passes an item that is about to be staged through the gate. It runs when Unmet and Awaiting are up to date.
+func (x *Txn) checkStart(old, l *boardpb.Lease) {
+	if !hasLineage(l) && isEmpty(x, jobWaitTable) || handsOnAnyResult(x) {
+		return
+	}
+	if !isQueued(l) {
+		x.apply(l, ruling{})
+		return
+	}
+	x.followCause(l)
+	if own := x.judgeOwnWork(l); own.verdict != mayStart {
+		x.apply(l, own)
+	} else if !hasPassedWithSameSources(old, l) { // a later change of a source reaches the item through recheckUsers
+		x.apply(l, x.judgeSources(l))
+	}
+}
+
+func isQueued(l *boardpb.Lease) bool {
+	return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE
+}
+
+// waitsForSources tells whether a queued item is blocked apart from the gate, and so will pass the gate later.
+func waitsForSources(l *boardpb.Lease) bool { return l.Unmet > 0 || l.Awaiting || l.Wait != "" }
+
+func hasPassedWithSameSources(old, l *boardpb.Lease) bool {
+	if !isQueued(old) || waitsForSources(old) || waitsForSources(l) {
+		return false
+	}
+	sameLists := sameNeeds(old, l, activeNeeds) && slices.Equal(old.After, l.After)
+	return sameLists && old.Lineage.GetHeldUpBy() == "" && takesGaps(old) == takesGaps(l)
+}
+
+func takesGaps(l *boardpb.Lease) bool {
+	return l.Lineage.GetAcceptsGaps() || l.Lineage.GetAcceptedRev() > 0
+}
+
+// apply records a ruling in l, which must be a copy.
+func (x *Txn) apply(l *boardpb.Lease, r ruling) {
+	if l.Lineage.GetHeldUpBy() != r.by {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.HeldUpBy = r.by })
+	}
+	if r.verdict > isHeldUp {
+		x.putFollowUp(&boardpb.FollowUp{Kind: startLeft, Key: l.Key})
+	}
+}
+
+func (x *Txn) judge(l *boardpb.Lease) ruling {
+	if own := x.judgeOwnWork(l); own.verdict != mayStart {
+		return own
+	}
+	return x.judgeSources(l)
+}
+
+// judgeOwnWork looks at an item's input, which may be a trigger's copy, and at the answers that its job has got.
+func (x *Txn) judgeOwnWork(l *boardpb.Lease) ruling {
+	switch job := x.JobWait(l.Key, ""); {
+	case l.Lineage.GetWithdrawn() == causeWithdrawn:
+		return ruling{verdict: isMoot, by: l.Key}
+	case l.Lineage.GetWithdrawn() == inputWithdrawn:
+		return ruling{verdict: lacksInput, by: l.Key}
+	case lineage.CauseIsOutdated(l.Lineage):
+		return ruling{verdict: isHeldUp, by: l.Lineage.CauseItem}
+	case job.GetRedo(), job.GetOutdatedBy() != "" && !x.wouldLoseWork(job):
+		return ruling{verdict: mustGoBack, by: l.Key}
+	case job.GetOutdatedBy() != "":
+		return ruling{verdict: isHeldUp, by: l.Key}
+	}
+	return ruling{}
+}
+
+// judgeSources looks at the items that l needs or comes after. An outdated one goes first, because a parked item would let the
+// next stage run without it.
+func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
+	if waitsForSources(l) {
+		return r
+	}
+	for source := range lineage.Sources(l) {
+		x.s.budget.Spend(budget.Read)
+		var outdated, invalidated, gone bool
+		switch {
+		case source.Link == lineage.Trigger:
+		case source.IsPattern():
+			counts := x.afterGroup(source.Name).now()
+			outdated, invalidated, gone = counts.outdated > 0, counts.invalidated > 0, x.lostSincePosted(l, source.Name)
+		default:
+			item := x.itemOf(l, source)
+			standing := lineage.StandingOf(item)
+			// A moot item counts as cancelled, which blocks only the items that need it.
+			outdated = standing == lineage.Outdated || standing == lineage.Moot && source.Link == lineage.Needs
+			invalidated, gone = standing == lineage.Invalidated, item == nil || x.lostResult(item)
+		}
+		if outdated {
+			return ruling{verdict: isHeldUp, by: source.Name}
+		}
+		if isGap := invalidated || gone; isGap && r.verdict == mayStart && !takesGaps(l) {
+			r = ruling{verdict: lacksInput, by: source.Name, isGone: gone}
+		}
+	}
+	return r
+}
+
+// followCause updates the mark of l, which must be a copy, if a trigger has posted it for a result that is not good. A result that
+// was sent back never returns, so the item is then moot. If the result was accepted, an item that has not begun is free to run.
+func (x *Txn) followCause(l *boardpb.Lease) {
+	v := l.Lineage
+	if !lineage.CauseIsOutdated(v) || v.Withdrawn == causeWithdrawn || handsOnAnyResult(x) {
+		return
+	}
+	switch cause := x.Lease(v.CauseItem); {
+	case cause == nil, lineage.RootPos(cause) != v.RootPos: // the cause was removed
+	case !isDone(cause), cause.Generation != v.CauseGeneration, lineage.StandingOf(cause) == lineage.Moot:
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Withdrawn = causeWithdrawn })
+	case isQueued(l) && lineage.StandingOf(cause) == lineage.Good && cause.Lineage.GetAcceptedRev() > v.OutdatedRev:
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = "", 0 })
+	}
+}
+
+// advanceStart carries out the verdict on an item. It judges the item anew, because other follow-ups have run since.
+func (x *Txn) advanceStart(f *boardpb.FollowUp) {
+	x.s.budget.Spend(3 * budget.Change)
+	x.endFollowUp(f)
+	l := x.Lease(f.Key)
+	if !isQueued(l) {
+		return
+	}
+	switch r := x.judge(l); r.verdict {
+	case lacksInput:
+		x.parkForInput(l, r)
+	case isMoot:
+		x.cancelUnheld(l, "cancelled by the board: a trigger posted it for a record that was sent back or invalidated")
+	case mustGoBack:
+		x.goBack(l)
+	default:
+		x.PutLease(CloneLease(l))
+	}
+}
+
+func (x *Txn) parkForInput(l *boardpb.Lease, r ruling) {
+	reason := fmt.Sprintf("it has not run, because a result of %s was invalidated", r.by)
+	if r.isGone {
+		reason = fmt.Sprintf("it has not run, because an input from %s was removed", r.by)
+	} else if r.by == l.Key {
+		reason = "it has not run, because its input was invalidated, or cites a record that was"
+	}
+	x.settling = false // the event needs a rev
+	next := x.CloneLease(l)
+	next.State, next.Reason = boardpb.LeaseState_LEASE_STATE_PARKED, reason[:min(len(reason), MaxText)]
+	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
+	lineage.Change(next, func(v *boardpb.Lineage) { v.LacksInput = true })
+	x.PutLease(next)
+	x.Counters().Parks++
+	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: boardpb.Surface_SURFACE_LEASE, Key: strings.Clone(l.Key),
+		Generation: l.Generation, Reason: next.Reason, To: "role:orchestrator"})
+}
+
+// WouldEndAgain tells whether the board has parked or cancelled an item for its input, and would do so again after a retry.
+func (x *Txn) WouldEndAgain(l *boardpb.Lease) bool {
+	if l.Lineage.GetWithdrawn() == causeWithdrawn {
+		return true
+	}
+	return l.Lineage.GetLacksInput() && x.judge(l).verdict == lacksInput
+}
+
+// recheckUsers leaves follow-ups that take the users of an item through the gate again. The item's standing has changed.
+func (x *Txn) recheckUsers(key string) {
+	if x.b.neededBy.has(key) || x.b.lineage.triggered.has(key) {
+		x.putFollowUp(&boardpb.FollowUp{Kind: usersLeft, Key: key})
+	}
+	x.recheckFollowers(key)
+}
+
+// recheckFollowers is recheckUsers for the items that come after a key. Those of a busy group will pass the gate anyway.
+func (x *Txn) recheckFollowers(key string) {
+	if x.b.after.followed == 0 || handsOnAnyResult(x) {
+		return
+	}
+	for _, g := range x.groupsMatching(key) {
+		if g.followers > 0 && !x.afterGroup(g.pattern.text).busy() {
+			x.putFollowUp(&boardpb.FollowUp{Kind: usersLeft, Key: g.pattern.text})
+		}
+	}
+}
+
+func (x *Txn) advanceUsers(f *boardpb.FollowUp) {
+	recheck := func(key string) { x.recheck(x.Lease(key)) }
+	x.advancePasses(f, f.Key, []userPass{{&x.b.neededBy.pairs, recheck}, {&x.b.followers.pairs, recheck}, {&x.b.lineage.triggered.pairs, recheck}})
+}
+
+func (x *Txn) recheck(l *boardpb.Lease) {
+	next := CloneLease(l)
+	x.followCause(next)
+	if isQueued(l) {
+		x.apply(next, x.judge(next))
+	}
+	if next.Lineage != l.Lineage { // lineage.Change makes a new message
+		x.s.budget.Spend(changePrice(l))
+		x.PutLease(next)
+	}
+}
+
+// recheckInputs runs on a new fork, whose items are those of an earlier rev, while the board keeps no history of the gate or of waits.
+func (x *Txn) recheckInputs() {
+	if handsOnAnyResult(x) {
+		return
+	}
+	jobWaitTable.on(x.b).scan(func(_ string, r *Record[*boardpb.JobWait]) bool {
+		if r.newest().Name == "" {
+			x.recheckAnswers(r.newest().Key)
+		}
+		return true
+	})
+	var peek leasePeek
+	leaseTable.on(x.b).scan(func(key string, r *Record[storedLease]) bool {
+		x.s.meter.spend(1)
+		if l := peek.of(r.newest().now); hasLineage(l) || x.JobWait(key, "") != nil {
+			x.recheck(x.withInvalidationOfFork(x.Lease(key)))
+		}
+		return true
+	})
+}
+
+// withInvalidationOfFork returns an item of a fork. If its result was outdated by the fork's rev and invalidated only later, it
+// stages the item as outdated.
+func (x *Txn) withInvalidationOfFork(l *boardpb.Lease) *boardpb.Lease {
+	if lineage.StandingOf(l) == lineage.Invalidated && x.Invalidation("kv:"+l.ResultRef) == nil {
+		l = CloneLease(l)
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Withdrawn = 0 })
+		x.PutLease(l)
+	}
+	return l
+}

@@ -1,0 +1,77 @@
+package steer
+
+import (
+	"cmp"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// This file has the retry that selects outdated items. It first redoes the outdated items that a selected one was made from,
+// because that one would otherwise be stuck behind them.
+
+func (r retrier) visitOutdated(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
+	goesBack := lineage.IsOutdated(l)
+	if goesBack {
+		if !r.retryPrerequisites(l) {
+			return false, nil
+		}
+		if refused = r.redoSelected(r.x.Lease(l.Key)); refused != nil {
+			return r.skip(refused)
+		}
+	}
+	if !r.dependents || !goesBack && l.Rev <= r.upToRev {
+		return true, nil
+	}
+	defer r.scanSince(r.descended)
+	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
+}
+
+// redoSelected puts an outdated item back into the queue.
+func (r retrier) redoSelected(l *boardpb.Lease) *boardpb.Result {
+	// A trigger has posted the item with a copy of an old result, and posts another one when the cause is done again.
+	if lineage.CauseIsOutdated(l.Lineage) {
+		if r.x.Lease(l.Lineage.CauseItem) == nil {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldNotOutdated}
+		}
+		return nil
+	}
+	if r.found[l.Key] { // a dry run leaves it outdated, and so may meet it again
+		return nil
+	}
+	if refused := r.checkRedo(l); refused != nil {
+		return refused
+	}
+	r.found[l.Key] = true
+	r.tally.Changed++
+	if !r.items.DryRun {
+		r.changes += weight(len(l.Needs) + len(l.After))
+		r.redo(l, cmp.Or(r.note, "its result was outdated"))
+	}
+	return nil
+}
+
+// checkRedo refuses to redo an item that could not run, or whose job would pay for all its children again.
+func (r retrier) checkRedo(l *boardpb.Lease) *boardpb.Result {
+	if r.x.HasLostSteps(l.Key) && !r.afresh {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldLostSteps}
+	}
+	if l.Status() == done || l.Status() == parked {
+		return r.check(l)
+	}
+	return nil
+}
+
+// redo lets an item of any status but cancelled run again. A job goes on from its first outdated wait, if it has one.
+func (r retrier) redo(l *boardpb.Lease, note string) {
+	if r.afresh && r.redoes {
+		r.x.ForgetSteps(l)
+	}
+	r.x.AskRedo(l.Key)
+	if l.Status() == done || l.Status() == held {
+		board.Redo(r.x, l, note)
+	} else {
+		board.Requeue(r.x, l, note)
+	}
+}
