@@ -33,6 +33,14 @@ func (r *queueRig) postStep(key, after string) {
 	r.settle()
 }
 
+// acceptGaps lets a step run that the board has parked for an input that is gone.
+func (r *queueRig) acceptGaps(key string) {
+	r.t.Helper()
+	r.wantStatus(key, "parked")
+	r.must(`op edit_items {items {pattern: %q} accept: true}`, key)
+	r.settle()
+}
+
 // finishWithFiles posts and completes n items, each with a file of its own.
 func (r *queueRig) finishWithFiles(n int, format string) {
 	r.t.Helper()
@@ -72,6 +80,7 @@ func TestEachNightsStepGetsItsOwnFilesOrTheirExactCount(t *testing.T) {
 			r.postStep(step, "claims/make/*")
 			r.finishWithFiles(10, fmt.Sprint("claims/make/", night, "-%d"))
 			r.must("purge claims/make/%d-0 done", night)
+			r.acceptGaps(step)
 			r.runStep(step, 9, 1)
 		} else {
 			r.finishWithFiles(10, fmt.Sprint("claims/make/", night, "-%d"))
@@ -116,6 +125,7 @@ func TestSparedFilesGoBeforeAnyLimitWarns(t *testing.T) {
 			if left < 50 || left == 250 {
 				t.Fatalf("%d of 250 items are left", left)
 			}
+			r.acceptGaps("claims/report")
 			r.must("claim claims/report")
 			r.must("append facts/a %s", jsonOf("", 5000)) // what a running step writes pushes out no more
 			r.runStep("claims/report", left, 250-left)
@@ -149,10 +159,9 @@ func TestAMarkPassesThroughADependentThatWasPurged(t *testing.T) {
 	r.finishNext("claims/sum")
 	r.must("purge claims/ask/0 done")
 	r.must("reopen claims/fetch")
-	for _, pattern := range []string{"claims/grade/*", "claims/mail"} {
-		if got := r.must("claim_next %s", pattern); got.InputNotes.GetGaps().GetOutdatedBy() == "" {
-			t.Errorf("%s is not told that its input is outdated", got.Key)
-		}
+	r.wantStatus("claims/mail", "blocked")
+	if c := board.CountsOf(r.board(), "claims/grade/*"); c.Blocked != 1 {
+		t.Errorf("the grade of the purged item is not held up: %v", c)
 	}
 }
 
@@ -174,6 +183,7 @@ func TestAResultThatIsDeletedCountsAsGoneOnce(t *testing.T) {
 	r.must("delete results/w1/claims/make/0")
 	r.must("purge results/w1/claims/make/1 done")
 	r.must("purge claims/make/0 done")
+	r.acceptGaps("claims/report")
 	got := r.must("claim claims/report")
 	r.must("purge claims/make/2 done")
 	r.must(`op complete {key: "claims/report" generation: %d result: "1" cites: "claims/make/2@1"}`, got.Generation)
@@ -347,6 +357,7 @@ func TestAResultRestsOnItsInvalidatedInput(t *testing.T) {
 	r := pipelineAt(t, MaxLevel, 0, "")
 	keys := r.postMany(3, &boardpb.Item{Key: "claims/%d"})
 	r.must("invalidate claims/0@1")
+	r.acceptGaps("claims/0")
 	r.finishAll(keys)
 	r.must("invalidate claims/1@1")
 	for i, key := range keys {

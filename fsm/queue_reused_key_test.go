@@ -79,6 +79,7 @@ func TestANewItemWithdrawsNothingThatAnEarlierOneTriggered(t *testing.T) {
 	r := withParent(t, "")
 	r.must(`op trigger_add {name: "t" on: "claims/p" post: "claims/t-" event: TRIGGER_EVENT_DONE}`)
 	triggered := fmt.Sprint("claims/t-", r.must("complete claims/p gen=1 result=7").Rev)
+	r.must("claim %s", triggered)
 	r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_DONE}}`)
 	r.replaceParent("delete claims/p")
 	r.finishItem("claims/p")

@@ -214,7 +214,7 @@ func TestARetryReopensTheWaitThatEndedItsJobWhateverOtherBranchesHaveStored(t *t
 		r.must(`op fail {%s park: true failed_wait: %q}`, r.leaseOfParent(), failedWait)
 		r.must(`op retry_items {items {pattern: "claims/p"}}`)
 		reopened := slices.DeleteFunc([]string{"claims/c1", "claims/c2", "claims/c3"}, func(name string) bool {
-			return r.board().JobWait("claims/p", name).State == boardpb.JobWait_STATE_OVER
+			return r.board().JobWait("claims/p", name).GetState() == boardpb.JobWait_STATE_OVER
 		})
 		if !slices.Equal(reopened, want) {
 			t.Errorf("after %q: %v begin anew, want %v", failedWait, reopened, want)

@@ -107,8 +107,8 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 			return explainMissing(r)
 		}
 		if r.Field == fieldParked {
-			message = fmt.Sprintf("%s is parked: it was tried as often as its namespace allows", r.Key)
-			if r.Attempts > 0 { // its worker may have parked it earlier than that
+			message = r.Key + " is parked"
+			if r.Attempts > 0 {
 				message = fmt.Sprintf("%s is parked after attempt %d", r.Key, r.Attempts)
 			}
 			return message, "take other work; an orchestrator, supervisor or operator may retry it"

@@ -19,6 +19,7 @@ func TestReadingIntoAUsedMessageLeavesNothingAndChangesNoCopy(t *testing.T) {
 		lease.Previous, lease.PartialRefs = lease.Previous[:1], lease.PartialRefs[:1] // so that it is not large by itself
 		lease.Needs, lease.After = lease.Needs[:1], lease.After[:1]
 		lease.RepeatedStep, lease.KeptWork, lease.Wait, lease.DoubtfulWait = "r", "k", "w", "d"
+		lease.Lineage = &boardpb.Lineage{Chain: "c", HeldUpBy: "h", Gaps: lease.Lineage.Gaps}
 		entry.Summary, lease.Reason = reason, reason
 		fullEntry, fullLease := e.packEntry("b", entry), e.packLease("b", lease)
 		if want := len(reason) > largeLeaseBytes; (fullEntry.large() != nil) != want || (fullLease.large() != nil) != want {

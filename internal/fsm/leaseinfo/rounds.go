@@ -9,7 +9,7 @@ const manyRounds = 5
 // HasManyRounds tells whether jobs have sent an item, which may be nil, back so often that a person should look at it.
 func HasManyRounds(l *boardpb.Lease) bool { return l.GetRounds().GetCount() >= manyRounds }
 
-// IsParkedForRounds tells whether an item was parked by the setting max_rounds, and not by an attempt.
+// IsParkedForRounds tells whether an item was parked by the setting max_rounds, and not by an attempt or for its input.
 func IsParkedForRounds(l *boardpb.Lease) bool {
-	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED && !l.Lineage.GetLacksInput()
 }
