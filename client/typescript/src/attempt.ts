@@ -4,6 +4,7 @@ import { mkdtempSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { format, inspect } from "node:util";
 import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
 import {
@@ -31,10 +32,10 @@ import { withHidden } from "./listing.js";
 import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { BEST_EFFORT, type Call } from "./session.js";
-import { Steps } from "./steps.js";
+import { currentStep, Steps } from "./steps.js";
 import { now, pause } from "./time.js";
 import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
-import { excuse, PendingSteps } from "./unawaited.js";
+import { AWAIT_THE_CALL, excuse, PendingSteps } from "./unawaited.js";
 import { hasFiles, uploadOutputs } from "./uploads.js";
 import { Waits } from "./waits.js";
 
@@ -104,6 +105,8 @@ export class Attempt {
   #interruption: Error | undefined;
   #stopWaiting: ((reason: Error) => void) | undefined;
   #pastDeadline = false;
+  /** Gets the description of a step or wait that begins although the job has returned. */
+  #onLateCall: ((mistake: string) => void) | undefined;
   #beganRev = 0;
   /** The revision up to which the job's tool calls have reported the board's news. */
   #newsRev = 0;
@@ -185,6 +188,7 @@ export class Attempt {
       if (lostGetters) this.#steps.complain(lostGetters);
       const encoded = this.#encodeResult(result);
       this.waits.checkAnswersRead();
+      await this.#refuseLateCalls();
       await this.#deliver(encoded, nextClaim);
       if (lease.grant.previous?.length) await this.#removeKept();
       return "done";
@@ -198,6 +202,24 @@ export class Attempt {
         this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
       return "waiting";
     }
+  }
+
+  /**
+   * Parks the item if a branch that the job has not awaited begins a step or a wait in the tick of the return. A later one gets only
+   * a warning: until it begins, nothing tells its branch from a timer or a socket that has no part in the result.
+   */
+  async #refuseLateCalls(): Promise<void> {
+    const mistakes: string[] = [];
+    this.#onLateCall = (mistake) => mistakes.push(mistake);
+    await setImmediate();
+    if (mistakes[0]) this.#steps.complain(mistakes[0]);
+    this.#onLateCall = (mistake) => this.#steps.warnOnce(`${mistake}; check the item's result`);
+  }
+
+  #noteCall(kind: "step" | "wait", name: string): void {
+    if (!this.#onLateCall) return;
+    const isExcused = this.#pending.hasFailure || currentStep.getStore(); // A step that has lost a race may have inner steps.
+    if (!isExcused) this.#onLateCall(`the job returned before its ${kind} ${name} began: ${AWAIT_THE_CALL}`);
   }
 
   #encodeResult(result: unknown): Encoded {
@@ -338,12 +360,19 @@ export class Attempt {
       inputDir: this.#inputDir,
       input: grant.input as never,
       step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
+        this.#noteCall("step", name);
         const step = this.waits.pass(() => this.#steps.run(name, fn, args));
         this.#pending.watch(name, step);
         return step as Promise<never>;
       },
-      waitFor: (name, keys, options) => this.waits.waitFor(name, keys, options),
-      sleep: (name, ms) => this.waits.sleep(name, ms),
+      waitFor: (name, keys, options) => {
+        this.#noteCall("wait", name);
+        return this.waits.waitFor(name, keys, options);
+      },
+      sleep: (name, ms) => {
+        this.#noteCall("wait", name);
+        return this.waits.sleep(name, ms);
+      },
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (...parts) => this.journal.progress(parts.length > 1 ? format(...parts) : parts[0]),
       count: (name, amount) => this.journal.count(name, amount),

@@ -22,9 +22,16 @@ export class Gate {
     }
   }
 
-  /** Closes the gate, and returns when no task runs. */
-  async close(): Promise<void> {
+  get holdsTasks(): boolean {
+    return Boolean(this.#held?.length);
+  }
+
+  close(): void {
     this.#held ??= [];
+  }
+
+  /** Returns when no task runs. */
+  async idle(): Promise<void> {
     if (this.#running) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 

@@ -1,5 +1,9 @@
 // Notices the steps and waits that a job leaves behind, and keeps their errors from ending the process.
 
+export const AWAIT_THE_CALL =
+  "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), " +
+  "and give a Promise.race or Promise.any the steps themselves, or put it inside one step";
+
 /** The errors whose unhandled rejection must not end the process, each with the function to call instead. */
 const excused = new WeakMap<object, (() => void) | undefined>();
 
@@ -30,6 +34,8 @@ export class WatchedPromise<T> extends Promise<T> {
 /** Tracks the running steps of one job, to tell whether the job has returned without awaiting one. */
 export class PendingSteps {
   jobEnded = false;
+  /** Promise.all stops waiting for its other branches when one fails, so it is no mistake if they go on. */
+  hasFailure = false;
   readonly #names = new Map<Promise<unknown>, string>();
 
   watch(name: string, step: Promise<unknown>): void {
@@ -37,8 +43,9 @@ export class PendingSteps {
     step.then(
       () => this.#names.delete(step),
       (error) => {
-        this.#names.clear(); // Promise.all stops waiting for the others, which is not the job's mistake.
+        this.#names.clear();
         if (this.jobEnded) excuse(error);
+        else this.hasFailure = true;
       },
     );
     // A race calls the `then` of each promise that it is given. So does Promise.all, and only the stack tells them apart.
@@ -54,11 +61,7 @@ export class PendingSteps {
   /** Describes a step that still runs, unless it has lost a race, or another has failed meanwhile. */
   leftBehind(): string | undefined {
     const [name] = this.#names.values();
-    if (name === undefined) return undefined;
-    const fix =
-      "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), " +
-      "and give a Promise.race or Promise.any the steps themselves, or put it inside one step";
-    return `the job returned while its step ${name} was still running: ${fix}`;
+    return name === undefined ? undefined : `the job returned while its step ${name} was still running: ${AWAIT_THE_CALL}`;
   }
 }
 

@@ -189,14 +189,32 @@ export class Waits {
   }
 
   async #prepare(name: string): Promise<void> {
+    await this.#admitCallsOfThisTick(name);
     const delayed = `the wait ${name} begins when the running steps have finished, so none of them may await it`;
     const reminder = setTimeout(() => this.host.journal?.log(delayed), QUIET_MS).unref();
-    await this.#gate.close();
+    await this.#gate.idle();
     clearTimeout(reminder);
     await setImmediate(); // This lets a failed step, or a missing await, end the job before the wait begins.
     this.#checkOpen();
     const obstacle = await this.host.obstacle();
     if (obstacle) throw new Permanent(`the wait ${name} is refused, because ${obstacle}`);
+  }
+
+  /**
+   * Closes the gate behind the steps and posts that are called in the same tick as the wait, since they may cause what it waits for.
+   * If nothing awaits the wait, they could as well be code that must run only after it, so neither order is safe.
+   */
+  async #admitCallsOfThisTick(name: string): Promise<void> {
+    this.#gate.close();
+    await setImmediate();
+    this.#checkOpen();
+    if (!this.#gate.holdsTasks) return;
+    if (!this.#promises.get(name)?.isAwaited) {
+      const fix = "await the wait first, or give both to one Promise.all to run the step or post first";
+      throw new Permanent(`the job has not awaited its wait ${name} before its next step or post: ${fix}`);
+    }
+    this.#gate.open();
+    this.#gate.close();
   }
 
   async #ask(body: Answer): Promise<WaitResults | undefined> {
