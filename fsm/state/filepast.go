@@ -293,6 +293,6 @@ func (s *soundness) files() {
 	})
 	memberTable.on(s.b).scan(func(name string, r *Record[*boardpb.Member]) bool {
 		m := r.newest()
-		return s.must(name != "" && within(m.WritesTMs...) && within(m.RefusedTMs, m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs) && slices.IsSorted(m.WritesTMs), "member %q is incomplete", name)
+		return s.must(name != "" && areWindowTimes(append(slices.Clip(m.WritesTMs), m.RefusedTMs)...) && within(m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs) && slices.IsSorted(m.WritesTMs), "member %q is incomplete", name)
 	})
 }

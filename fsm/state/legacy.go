@@ -32,3 +32,15 @@ func IntervalsForgetZone(in leveled) bool { return !in.AtLevel(Level7) }
 
 // mixesLogsUnrecorded tells whether neither a loop nor a log records which items one job may have run together.
 func mixesLogsUnrecorded(in leveled) bool { return !in.AtLevel(Level7) }
+
+// forksIgnoreLostWaits tells whether a fork of the past is made although one of its jobs lacks the waits that it had then.
+func forksIgnoreLostWaits(in leveled) bool { return !in.AtLevel(Level7) }
+
+// windowsBeginWithCluster tells whether a restore counts what was spent before this cluster began as spent at its beginning.
+func windowsBeginWithCluster(in leveled) bool { return !in.AtLevel(Level7) }
+
+// citesSkippedNumbers tells whether a version or a generation below a key's first one can be cited.
+func citesSkippedNumbers(in leveled) bool { return !in.AtLevel(Level7) }
+
+// jobsWriteWithoutLoop tells whether a version has a loop only if its command had one.
+func jobsWriteWithoutLoop(in leveled) bool { return !in.AtLevel(Level7) }

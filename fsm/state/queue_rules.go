@@ -222,7 +222,7 @@ func hasSoundRate(r *boardpb.QueueRule) bool {
 		return len(r.Grants) == 0
 	}
 	withinLimits := r.Rate.Count > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
-	return withinLimits && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) })
+	return withinLimits && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !areWindowTimes(g.TMs) })
 }
 
 // Rule returns the rule with exactly this pattern, or nil. Change only a copy of it.

@@ -91,5 +91,5 @@ func changeEstimate(part *boardpb.Spent, by exactAmount) {
 
 func isUnsoundPart(p *boardpb.Spent) bool {
 	inRange := p.Units <= most && p.EstimatedUnits <= p.Units && max(p.Nanos, p.EstimatedNanos) < nanosPerUnit
-	return !within(p.TMs) || !inRange
+	return !areWindowTimes(p.TMs) || !inRange
 }

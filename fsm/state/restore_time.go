@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -9,7 +11,10 @@ import (
 // timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on. Each cluster has its own
 // clock for board time, so a restored deadline would mean nothing without the shift. by is the amount to add, and now is this
 // cluster's board time.
-type timeShift struct{ by, now int64 }
+type timeShift struct {
+	by, now  int64
+	earliest int64 // of the times in a sliding window
+}
 
 // shiftFrom relates the board times of the two clusters through wall time. The newest event of the saved board has both times.
 func (s *State) shiftFrom(saved *Board) timeShift {
@@ -18,7 +23,11 @@ func (s *State) shiftFrom(saved *Board) timeShift {
 	}
 	newest := saved.changes.at(saved.changes.next - 1)
 	elapsed := max(0, s.Wall()-max(0, newest.WallMs))
-	return timeShift{by: s.T() - elapsed - newest.TMs, now: s.T()}
+	c := timeShift{by: s.T() - elapsed - newest.TMs, now: s.T(), earliest: earliestInWindow}
+	if windowsBeginWithCluster(s) {
+		c.earliest = 0
+	}
+	return c
 }
 
 // deadline shifts a deadline, and keeps it at most mostMs ahead. 0 means no deadline, so a deadline that passed long ago becomes
@@ -32,6 +41,17 @@ func (c timeShift) deadline(t, mostMs int64) int64 {
 
 // past shifts a time that has passed. Board time is never negative, so a time before this cluster began becomes 0.
 func (c timeShift) past(t int64) int64 { return max(0, min(t+c.by, c.now)) }
+
+// earliestInWindow is negative, because a restored window may have begun before this cluster. No window is longer than that.
+const earliestInWindow = -MaxDelayMs
+
+// inWindow shifts the time of something that counts against a rate or a budget.
+func (c timeShift) inWindow(t int64) int64 { return max(c.earliest, min(t+c.by, c.now)) }
+
+// areWindowTimes is within for such times.
+func areWindowTimes(times ...int64) bool {
+	return !slices.ContainsFunc(times, func(t int64) bool { return t < earliestInWindow || !within(max(t, 0)) })
+}
 
 // apply shifts those times in a record on which later decisions of the board depend.
 func (c timeShift) apply(r *boardpb.SnapshotRecord) {
@@ -66,11 +86,11 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 		for _, s := range rule.Budgets {
 			s.RunningCost = 0 // a restore ends all leases
 			for _, part := range s.Spent {
-				part.TMs = c.past(part.TMs)
+				part.TMs = c.inWindow(part.TMs)
 			}
 		}
 		for _, g := range rule.Grants {
-			g.TMs = c.past(g.TMs)
+			g.TMs = c.inWindow(g.TMs)
 		}
 		v.QueueRule = rule
 	case *boardpb.SnapshotRecord_Usage:
@@ -86,9 +106,9 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Member:
 		m := proto.CloneOf(v.Member)
 		for i, t := range m.WritesTMs {
-			m.WritesTMs[i] = c.past(t)
+			m.WritesTMs[i] = c.inWindow(t)
 		}
-		m.RefusedTMs = c.past(m.RefusedTMs)
+		m.RefusedTMs = c.inWindow(m.RefusedTMs)
 		m.LastTMs = c.past(m.LastTMs)
 		v.Member = m
 	}
