@@ -49,7 +49,7 @@ func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 func buildFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardpb.Result {
 	rev := cmp.Or(o.AtRev, s.ForkSource(o.From).Rev())
 	if lack := s.Fork(o.From, o.Name, incarnationOf(c.Entropy), rev); lack > 0 {
-		return compactedAt(rev, lack)
+		return forkRefusal(s, o.From, rev, lack)
 	}
 	x := s.BeginTxn(o.Name, c)
 	x.RecountNeeds()
@@ -63,4 +63,14 @@ func buildFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 		Reason: fmt.Sprintf("%s at rev %d", o.From, rev)})
 	incarnation := x.Incarnation()
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Incarnation: incarnation, Rev: x.Commit()}
+}
+
+// forkRefusal refuses a fork at rev, and names the first rev that works.
+func forkRefusal(s *state.State, source string, rev, works uint64) *boardpb.Result {
+	r := compactedAt(rev, works)
+	if r.Key, _ = s.LostWait(s.ForkSource(source), rev); r.Key != "" {
+		r.Message = fmt.Sprintf("the board no longer has the steps and waits that the job of %s had at rev %d, so a fork would repeat them", r.Key, rev)
+		r.Hint = fmt.Sprintf("fork at rev %d, which is the next one that lacks nothing, or before that job first waited", works)
+	}
+	return r
 }
