@@ -79,10 +79,11 @@ func InJob(ctx context.Context, key string) context.Context {
 }
 
 // namesItsJob tells whether the board must know which job sends a command. It uses that to note the parent of a
-// posted item, and to count the rounds of a review.
+// posted item, to count the rounds of a review, and to leave a job's own writes out of its view.
 func namesItsJob(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
-	case *boardpb.Command_Enqueue, *boardpb.Command_RetryItems, *boardpb.Command_Reopen, *boardpb.Command_Unpark:
+	case *boardpb.Command_Enqueue, *boardpb.Command_RetryItems, *boardpb.Command_Reopen, *boardpb.Command_Unpark,
+		*boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Txn:
 		return true
 	}
 	return false

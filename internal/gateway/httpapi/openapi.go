@@ -62,7 +62,7 @@ func components(named shapes) object {
 		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
 		headerCallID:         "Up to 128 bytes that appear as call_id in the events of this request.",
 		headerItem:           "The key of the item whose work this is. Send it if the grant had a depth, so that a circle of triggers ends.",
-		headerJob:            "The key of the item whose job sends this. A wait leaves it out of the feeders, and its poster may cancel what the job posts.",
+		headerJob:            "The key of the item whose job sends this. A wait leaves it out of the feeders, its poster may cancel what the job posts, and its view leaves out what it writes.",
 		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 
@@ -138,7 +138,7 @@ func (r *route) parameters() []object {
 	if strings.Contains(r.answer, "Grant") || slices.Contains([]string{"completeClaim", "runTxn", "getQueue"}, r.id) {
 		list = append(list, reference("parameters", inprocess.AttachmentsHeader))
 	}
-	if slices.Contains([]string{"postItems", "getQueue", "listResults", "getResult"}, r.id) {
+	if slices.Contains([]string{"postItems", "getQueue", "listResults", "getResult", "setKey", "appendItem", "runTxn"}, r.id) {
 		list = append(list, reference("parameters", headerJob))
 	}
 	add := func(in string, fields []field) {

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
@@ -14,6 +16,35 @@ type caller struct {
 	isJob bool
 	item  *boardpb.Lease // the job's item; nil once a later attempt has begun
 	loop  string         // the worker's session in which the job runs
+	// beforeWaits has the item's earlier attempts that ended in a wait. The job goes on from them, so their writes are its own.
+	beforeWaits []attemptSpan
+}
+
+// attemptSpan says in which loop, and between which revs, an attempt ran.
+type attemptSpan struct {
+	loop        string
+	from, until uint64
+}
+
+// attemptsBeforeWaits lists those since the item was last posted or done.
+func attemptsBeforeWaits(states []*boardpb.Lease) (spans []attemptSpan) {
+	var running attemptSpan
+	var generation uint64
+	for _, l := range states {
+		isHeld := l.State == boardpb.LeaseState_LEASE_STATE_HELD
+		switch {
+		case !l.Posted || l.State == boardpb.LeaseState_LEASE_STATE_DONE:
+			spans = nil
+		case isHeld && l.Generation != generation:
+			running, generation = attemptSpan{loop: l.Loop, from: l.Rev}, l.Generation
+		case l.Wait != "" && running.loop != "":
+			spans = append(spans, attemptSpan{running.loop, running.from, l.Rev})
+		}
+		if !isHeld {
+			running = attemptSpan{}
+		}
+	}
+	return spans
 }
 
 // callerOf returns the caller with this name. job is the attempt that the caller is running, or nil if the caller is no job.
@@ -26,6 +57,9 @@ func callerOf(b *state.Board, name string, job *boardpb.AttemptRef) caller {
 		// The item has the job's loop while it is held. After the attempt has ended, the loop is found in the list of earlier
 		// attempts.
 		c.item, c.loop = l, l.Loop
+		if len(l.Previous) > 0 {
+			c.beforeWaits = attemptsBeforeWaits(b.LeaseHistory(job.Key))
+		}
 		if l.State != boardpb.LeaseState_LEASE_STATE_HELD && len(l.Previous) > 0 {
 			c.loop = l.Previous[0].Loop
 		}
@@ -45,6 +79,10 @@ type written interface {
 // wrote tells whether the caller wrote a record. A job's records are those that its loop has written since the item was granted,
 // because a loop runs one job at a time.
 func (c caller) wrote(w written) bool {
+	isDuring := func(a attemptSpan) bool { return w.GetLoop() == a.loop && a.from < w.GetRev() && w.GetRev() <= a.until }
+	if slices.ContainsFunc(c.beforeWaits, isDuring) { // a worker of another name may have run that attempt
+		return true
+	}
 	if w.GetAuthor() != c.name {
 		return false
 	}

@@ -81,7 +81,7 @@ func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	e := new(boardpb.Entry) // reused for the header of each entry
 	request.Viewer = ""     // this turns off the hiding by name
 	request.Hides = func(cur *state.Current) bool {
-		if cur.Author != author {
+		if cur.Author != author && len(job.beforeWaits) == 0 {
 			return hiddenAnyway(cur)
 		}
 		cur.PeekHeader(e)

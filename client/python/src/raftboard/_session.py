@@ -295,7 +295,9 @@ class Call:
             self.target = f"{self.target}?{urlencode(query, doseq=True)}".rstrip("?")
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
-        names_job = request.path in ("items", "items/retry", "queue") or request.path.startswith("results/")
+        writes_key = writes and request.path.startswith(("keys/", "append/", "txn"))
+        is_about_items = request.path in ("items", "items/retry", "queue") or request.path.startswith("results/")
+        names_job = writes_key or is_about_items
         job = job_behind(session.config.board, session.incarnation) if names_job else ""
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
