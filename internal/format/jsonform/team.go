@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
@@ -12,6 +13,7 @@ import (
 func Sent(res *boardpb.Result) Object {
 	o := Obj("outcome", Word(res), "message", res.GetVersion(), "rev", res.GetRev())
 	o.AddSet("replayed", res.GetReplayed())
+	o.AddSet("warning", marktext.CitationWarning(res))
 	return o
 }
 

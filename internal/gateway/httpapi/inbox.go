@@ -16,7 +16,7 @@ import (
 func inboxRoutes() group {
 	return group{name: "team", about: "Messages by name, questions to a person, news, and who is there.", routes: []route{
 		{method: "POST", path: onBoard + "/inbox", id: "sendMessage", summary: "Send a message to names, items or all, or reply to one",
-			handler: handle(sendMessage), answer: "outcome message:int rev:int replayed?:bool absent?:[string] header_note?"},
+			handler: handle(sendMessage), answer: "outcome message:int rev:int replayed?:bool warning? absent?:[string] header_note?"},
 		{method: "GET", path: onBoard + "/inbox", id: "readInbox", summary: "Read or wait for your unread messages; this marks none as read",
 			handler: handle(readInbox), answer: "Inbox"},
 		{method: "POST", path: onBoard + "/inbox/read", id: "markRead", summary: "Mark your messages or your news as read",

@@ -118,7 +118,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	a.finished(h.Key, h.Generation)
 	text += ". " + a.nextStep()
 	if in.Action == "complete" {
-		text += a.uncitedInResult(ctx, h.Key, in)
+		text += a.uncitedInResult(ctx, h.Key, in) + citationWarning(res)
 	}
 	return &client.Observation{Outcome: "ok", Text: text, Ref: res.ResultRef, Version: res.Version}, nil
 }
@@ -196,10 +196,16 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 		seen.Text += "The lease " + a.lasts(ctx, h, renewed) + "."
 		seen.Text += a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: h.Key, Mend: "call bb_finish again with the action save"})
 	}
-	if warning := marktext.CitationWarning(res); warning != "" {
-		seen.Text += "\nWarning: " + warning
-	}
+	seen.Text += citationWarning(res)
 	return seen, nil
+}
+
+// citationWarning is a line to add to the answer to a write that rests on an invalidated record, or "".
+func citationWarning(res *boardpb.Result) string {
+	if warning := marktext.CitationWarning(res); warning != "" {
+		return "\nWarning: " + warning
+	}
+	return ""
 }
 
 // partialKey returns a key of the agent's own for partial work on an item, such as

@@ -68,7 +68,7 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 		return nil, err
 	}
 	seen := &client.Observation{Outcome: "ok", Ref: res.Key, Version: res.Version}
-	out := lines{fmt.Sprintf("sent message %d", res.Version)}
+	out := lines{fmt.Sprintf("sent message %d%s", res.Version, citationWarning(res))}
 	if len(absent) > 0 {
 		out.add("Nobody called %s is here now, so the message waits in that inbox. To see who is here, call bb_claims.", strings.Join(absent, " or "))
 	}

@@ -49,7 +49,7 @@ func postMessage(ctx context.Context, a *Agent, in messageInput) (*client.Observ
 		return nil, err
 	}
 	// The board's message warns of prose that looks like a marker.
-	text := strings.TrimSpace("posted " + res.Key + "\n" + res.Message)
+	text := strings.TrimSpace("posted "+res.Key+"\n"+res.Message) + citationWarning(res)
 	text += a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: res.Key, Mend: "call msg_post with a reply to your message"})
 	return &client.Observation{Outcome: "ok", Text: text, Ref: res.Key, Version: res.Version}, nil
 }

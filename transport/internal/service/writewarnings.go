@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -10,14 +12,22 @@ import (
 	"raftboard/transport/internal/query"
 )
 
-// doubtfulWrite is a stored set or append whose writer may need a warning.
+// doubtfulWrite is a stored operation whose writer may need a warning.
 type doubtfulWrite struct {
-	result             *boardpb.Result
-	ignoresUnique      bool // it asked for a unique append in a namespace that does not check for duplicates
-	mayCiteInvalidated bool // it cites records, and the board has invalidated ones
+	result        *boardpb.Result
+	ignoresUnique bool     // it asked for a unique append in a namespace that does not check for duplicates
+	citing        []string // the refs of its records that cite others, if the board has invalidated ones
 }
 
-// MayWarnOfWrite tells, without waiting, whether a set or an append, alone or in a transaction, may need a warning. Few writes do.
+// writing is a command, or an operation of a transaction.
+type writing interface {
+	GetSet() *boardpb.Set
+	GetAppend() *boardpb.Append
+	GetComplete() *boardpb.Complete
+	GetPost() *boardpb.Post
+}
+
+// MayWarnOfWrite tells, without waiting, whether a write, alone or in a transaction, may need a warning. Few writes do.
 func (s *Service) MayWarnOfWrite(c *boardpb.Command, r *boardpb.Result) bool {
 	return len(s.doubtfulWrites(c, r)) > 0
 }
@@ -25,10 +35,12 @@ func (s *Service) MayWarnOfWrite(c *boardpb.Command, r *boardpb.Result) bool {
 // doubtfulWrites returns the writes of a command that may need a warning. Their results are r itself, or parts of it.
 // It looks at the board as this node has it, which on a follower may lack the writes themselves.
 func (s *Service) doubtfulWrites(c *boardpb.Command, r *boardpb.Result) (writes []doubtfulWrite) {
-	check := func(set *boardpb.Set, add *boardpb.Append, result *boardpb.Result) {
-		cites, unique := len(set.GetCites())+len(add.GetCites()) > 0, add.GetUnique()
-		isStored := result.GetOutcome() == boardpb.Outcome_OUTCOME_OK && result.GetDuplicateOf() == ""
-		if !isStored || !cites && !unique {
+	check := func(op writing, result *boardpb.Result) {
+		if result.GetOutcome() != boardpb.Outcome_OUTCOME_OK || result.GetDuplicateOf() != "" {
+			return
+		}
+		citing, unique := citingRecords(op, result), op.GetAppend().GetUnique()
+		if len(citing) == 0 && !unique {
 			return
 		}
 		b := s.localBoard(c.Board)
@@ -36,18 +48,50 @@ func (s *Service) doubtfulWrites(c *boardpb.Command, r *boardpb.Result) (writes 
 			return
 		}
 		space := b.Schema().Find(result.Key)
-		w := doubtfulWrite{result: result, ignoresUnique: unique && space != nil && !space.Unique, mayCiteInvalidated: cites && b.Invalidations() > 0}
-		if w.ignoresUnique || w.mayCiteInvalidated {
+		w := doubtfulWrite{result: result, ignoresUnique: unique && space != nil && !space.Unique}
+		if b.Invalidations() > 0 {
+			w.citing = citing
+		}
+		if w.ignoresUnique || len(w.citing) > 0 {
 			writes = append(writes, w)
 		}
 	}
-	check(c.GetSet(), c.GetAppend(), r)
+	check(c, r)
 	if ops := c.GetTxn().GetOps(); len(ops) == len(r.GetResults()) { // a refused transaction has no results
 		for i, op := range ops {
-			check(op.GetSet(), op.GetAppend(), r.Results[i])
+			check(op, r.Results[i])
 		}
 	}
 	return writes
+}
+
+// citingRecords names the records of a stored operation for which the writer has given citations. The answer to a post of items
+// has no versions, so those are named by their keys.
+func citingRecords(op writing, r *boardpb.Result) (refs []string) {
+	switch message := op.GetPost(); {
+	case len(op.GetSet().GetCites())+len(op.GetAppend().GetCites()) > 0:
+		return []string{fmt.Sprintf("kv:%s@%d", r.Key, r.Version)}
+	case len(op.GetComplete().GetCites()) > 0 && r.ResultRef != "":
+		return []string{"kv:" + r.ResultRef}
+	case len(message.GetCites()) > 0 || strings.Contains(message.GetContent(), "^"): // ^N in a vote cites message N
+		return []string{r.Key}
+	}
+	if c, is := op.(*boardpb.Command); is {
+		for _, item := range c.GetEnqueue().GetItems() {
+			if len(item.Cites) > 0 {
+				refs = append(refs, item.Key)
+			}
+		}
+	}
+	return refs
+}
+
+// recordNamed returns the header of a record that citingRecords has named, or nil.
+func recordNamed(b *state.Board, name string) *boardpb.Entry {
+	if e := b.HeaderByRef(name); e != nil {
+		return e
+	}
+	return b.HeaderAt(name, b.Lease(name).GetPostedVersion())
 }
 
 // localBoard returns a board as this node has it now, or nil.
@@ -59,18 +103,18 @@ func (s *Service) localBoard(name string) *state.Board {
 	return n.View().Board(name)
 }
 
-// withWriteWarnings tells a writer that a new version rests on an invalidated record, directly or through others, or that its
+// withWriteWarnings tells a writer that a new record rests on an invalidated record, directly or through others, or that its
 // namespace has ignored the wish for a unique append. In a transaction, the warning is in the result of the operation.
 func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	if !s.MayWarnOfWrite(c, r) {
 		return r
 	}
 	r = proto.CloneOf(r) // several waiting calls may share this result
-	var citing []*boardpb.Result
+	var citing []doubtfulWrite
 	for _, w := range s.doubtfulWrites(c, r) {
 		w.result.NotUnique = w.ignoresUnique
-		if w.mayCiteInvalidated {
-			citing = append(citing, w.result)
+		if len(w.citing) > 0 {
+			citing = append(citing, w)
 		}
 	}
 	if len(citing) == 0 {
@@ -81,9 +125,12 @@ func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *
 	if b == nil {
 		return r
 	}
-	for _, written := range citing {
-		if mark := query.MarkOf(b, b.HeaderAt(written.Key, written.Version)); len(mark.GetRestsOn()) > 0 {
-			written.Mark = mark
+	for _, w := range citing {
+		for _, name := range w.citing {
+			if mark := query.MarkOf(b, recordNamed(b, name)); len(mark.GetRestsOn()) > 0 {
+				w.result.Mark = mark // an answer has room for one
+				break
+			}
 		}
 	}
 	return r

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ._engine import log
 from ._errors import Error, NotFound
 from ._inbox import _Attempt, _job
 from ._jobagent import separate_job
@@ -52,7 +53,10 @@ class AgentCalls(SearchCalls):
     ) -> Result:
         """Post a message, or a reply to message `to`. The result's version is the message's number."""
         request = post("transcript", content=content, to=to, desk=desk, cites=cites)
-        return await self._write(replace(request, key=idempotency_key or None))
+        said = await self._write(replace(request, key=idempotency_key or None))
+        if warning := said.json.get("warning"):
+            log.warning("%s", warning)
+        return said
 
     async def transcript(
         self,

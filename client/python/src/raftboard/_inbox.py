@@ -140,6 +140,8 @@ class InboxCalls(Client):
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})
         sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
+        if warning := sent.json.get("warning"):
+            log.warning("%s", warning)
         if sent.absent:
             log.warning(
                 "nobody called %s is here: message %d waits in that inbox", " or ".join(sent.absent), sent.message

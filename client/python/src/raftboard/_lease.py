@@ -15,7 +15,7 @@ from ._causes import seconds_of
 from ._config import File
 from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach, Hidden
-from ._engine import Runner, T, engine
+from ._engine import Runner, T, engine, log
 from ._errors import Gone
 from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
@@ -436,4 +436,6 @@ class AsyncLease(ItemGrant, AsyncGrant):
             hold.steps.closed = was_closed or bool(hold.ended)
         if not result:  # A hook can answer with a conflict.
             raise refused(result.json)
+        if warning := result.json.get("warning"):
+            log.warning("%s", warning)
         return result

@@ -20,6 +20,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/login/invite"
 	"raftboard/internal/system/platform"
 )
@@ -109,8 +110,11 @@ func (con *Console) warnEnded(e client.Ended) {
 	con.Warn("warning: your %s (generation %d) ended: %s", what, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
 }
 
-// WarnOfUncounted passes on the board's warning about a posted message, in which a word only looks like a marker.
-func (con *Console) WarnOfUncounted(r *boardpb.Result) {
+// WarnOfWrite passes on the board's warnings about a stored record, or about a message in which a word only looks like a marker.
+func (con *Console) WarnOfWrite(r *boardpb.Result) {
+	if warning := marktext.WriteWarning(r); warning != "" {
+		con.Warn("warning: %s", warning)
+	}
 	if strings.HasPrefix(r.GetField(), board.FieldUncounted) {
 		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
 	}

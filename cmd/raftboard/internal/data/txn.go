@@ -15,7 +15,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
 )
 
 func (a *app) txnCommand() *cobra.Command {
@@ -116,10 +115,7 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	}
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
 	for i, inner := range r.GetResults() {
-		a.console.WarnOfUncounted(inner)
-		if warning := marktext.WriteWarning(inner); warning != "" {
-			a.console.Warn("warning: %s", warning)
-		}
+		a.console.WarnOfWrite(inner)
 		if attempttext.Offered(inner) {
 			a.console.Warn("offered %s; %s", inner.GetKey(), attempttext.AfterOffer)
 		}

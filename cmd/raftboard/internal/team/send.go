@@ -96,7 +96,7 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 	if err != nil {
 		return err
 	}
-	a.console.WarnOfUncounted(r)
+	a.console.WarnOfWrite(r)
 	printRemarks()
 	sent, number := jsonform.Sent(r), r.GetVersion()
 	if wait == 0 {

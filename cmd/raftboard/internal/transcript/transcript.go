@@ -64,7 +64,7 @@ raftboard transcript post 'How large?' --to 1 --as lead`,
 			if err != nil {
 				return err
 			}
-			a.console.WarnOfUncounted(r)
+			a.console.WarnOfWrite(r)
 			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "reply to the message with this number")

@@ -425,6 +425,9 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 	if cmd.GetRelease().GetPauseWorkerMs() > 0 && r.GetMessage() != "" {
 		a.console.Warn("note: %s", r.GetMessage())
 	}
+	if cmd.GetComplete() != nil {
+		a.console.WarnOfWrite(r)
+	}
 	// Under work --git, a completion is only an offer. It counts once the worker has merged the job's changes.
 	if attempttext.Offered(r) {
 		return a.console.PrintResult(r, "offered "+key+"; "+attempttext.AfterOffer)
