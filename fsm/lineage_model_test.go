@@ -44,6 +44,8 @@ func walkPipelines(t *testing.T, seeds []uint64, level uint32) (seen map[string]
 func TestNoStepOfARandomPipelineRunsOnWrongInputInSilence(t *testing.T) {
 	t.Parallel()
 	seen, _ := walkPipelines(t, walkSeeds(t, *pipelineWalks), MaxLevel)
+	seenAtLevel6, _ := walkPipelines(t, []uint64{0, 1, 2}, state.Level6) // only there does a step run on an outdated input
+	seen["outdated input"] = seenAtLevel6["outdated input"]
 	for _, what := range []string{"gone", "outdated input", "waits for a feeder", "waits for an owed item", "flagged through a removed item",
 		"cited a removed cause", "withdrawn", "spared", "file", "fork", "restore", "recovery", "snapshot during a follow-up"} {
 		if seen[what] == 0 {
@@ -171,7 +173,8 @@ func (w *pipelineWalk) post() {
 	case 0:
 		w.lead(func(got *boardpb.Result) { w.facts[fmt.Sprint("kv:facts/a@", got.Version)] = &fact{} }, "append facts/a %d", n)
 	case 1, 2:
-		w.lead(nil, `op enqueue {items {key: "claims/report/%d" value: "1" after: "claims/%s/*"}}`, n, w.oneOf("convert", "review", "review", "publish"))
+		w.lead(nil, `op enqueue {items {key: "claims/report/%d" value: "1" after: "claims/%s/*" accept_gaps: %t}}`,
+			n, w.oneOf("convert", "review", "review", "publish"), w.board().AtLevel(state.Level7))
 	default:
 		if cited != "" {
 			cited = w.oneOf("", fmt.Sprintf("cites: %q", cited))

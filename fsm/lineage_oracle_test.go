@@ -13,6 +13,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // The properties of a board on which everything is switched on. They hold from feature level 5 on.
@@ -137,8 +138,9 @@ func (o *lineageOracle) observe(byRetention bool) {
 		if b.Lease(it.key).GetPosted() {
 			continue
 		}
+		isMoot := it.lease.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE || b.AtLevel(state.Level7) && it.cause != nil && it.cause.outdated
 		_, hadStep := o.stepsDone[path.Dir(it.key)+"/*"]
-		if delete(o.items, it.key); it.is("done") && (hadStep || b.Key(it.key) == nil) { // what was deleted before the first step never was an input
+		if delete(o.items, it.key); it.is("done") && !isMoot && (hadStep || b.Key(it.key) == nil) { // what was deleted before the first step never was an input
 			it.attempt.removedAt, o.removed = o.clock, append(o.removed, it.attempt)
 			o.checkRemoval(it, byRetention)
 		}
@@ -191,7 +193,7 @@ func (o *lineageOracle) checkRemoval(it *tracedItem, byRetention bool) {
 func (o *lineageOracle) inputsOf(it *tracedItem) (inputs []*fact) {
 	for _, source := range slices.Concat(it.lease.Needs, it.lease.After) {
 		for _, other := range o.itemsOf(source) {
-			if other.is("done") {
+			if standing := lineage.StandingOf(other.lease); other.is("done") && standing != lineage.Moot && standing != lineage.Invalidated {
 				inputs = append(inputs, other.attempt)
 			}
 		}
@@ -211,7 +213,7 @@ func (o *lineageOracle) checkGrant(got *boardpb.Result) {
 		o.want(it.attempt.restsOn(func(f *fact) bool { return f.sentBack }), toldOfOutdated, "%s has sound inputs, and was granted with %v", it.key, gaps)
 	}
 	if len(it.lease.After) == 0 {
-		o.want(int(gaps.GetGone()) == len(it.lease.Needs)-len(o.inputsOf(it)), toldOfGone, "%s was granted with %v", it.key, gaps)
+		o.want(int(gaps.GetGone()+gaps.GetInvalidated()) == len(it.lease.Needs)-len(o.inputsOf(it)), toldOfGone, "%s was granted with %v", it.key, gaps)
 		return
 	}
 	stage := it.lease.After[0]
@@ -255,6 +257,9 @@ func (o *lineageOracle) feederOf(step *tracedItem) string {
 func (o *lineageOracle) checkWaiting() {
 	for _, step := range o.itemsOf("claims/report/*") {
 		stage := step.lease.After[0]
+		if step.lease.Lineage.GetHeldUpBy() != "" {
+			continue
+		}
 		if !step.is("ready", "blocked") || step.lease.Unmatched != 0 || slices.ContainsFunc(o.itemsOf(stage), func(it *tracedItem) bool { return it.lease.Pending() }) {
 			continue
 		}
@@ -267,7 +272,9 @@ func (o *lineageOracle) checkWaiting() {
 		}
 		p, _ := state.ParsePattern(stage)
 		n := board.CountFeeders(o.board(), max(step.lease.PostedPos, step.lease.Lineage.GetAfterPos()), step.key, p)
-		o.want(step.is("blocked") == (n.Awaited+o.board().OwedItems(p) > 0), awaitsFeeders, "a read counts %+v for %v", n, step.lease)
+		// A step waits for a feeder that is stuck behind an outdated result, and is then stuck too.
+		isBehindOutdated := n.Stuck > 0 && step.is("blocked") && o.board().AtLevel(state.Level7)
+		o.want(isBehindOutdated || step.is("blocked") == (n.Awaited+o.board().OwedItems(p) > 0), awaitsFeeders, "a read counts %+v for %v", n, step.lease)
 	}
 }
 

@@ -9,27 +9,30 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // modelJob is what the walk has seen the job of one item do.
 type modelJob struct {
-	children []string
-	last     map[string]uint64 // by child: the newest generation that has posted it
-	waits    map[string]*modelWait
+	children  []string
+	last      map[string]uint64 // by child: the newest generation that has posted it
+	waits     map[string]*modelWait
+	mayGoBack bool // a wait that it had read has begun anew, or may, since the board was last settled
 }
 
 // modelWait works out the items of a wait from the commands and the leases alone.
 type modelWait struct {
-	op        *boardpb.WaitFor
-	items     map[string]bool
-	others    map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
-	open      []string          // the patterns that do not stand for children
-	answer    map[string]string // by key, once it is over
-	isRead    bool              // a later run has got the answer
-	isUsed    bool              // the job has stored something since
-	isMended  bool              // an item that it lacks was retried or answered, or was done while the job was parked
-	isRetried bool              // so was the job, which has not got the answer since
-	isPartial bool              // the job has asked for partial results
+	op          *boardpb.WaitFor
+	items       map[string]bool
+	others      map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
+	open        []string          // the patterns that do not stand for children
+	answer      map[string]string // by key, once it is over
+	isRead      bool              // a later run has got the answer
+	isUsed      bool              // the job has stored something since
+	isMended    bool              // an item that it lacks was retried or answered, or was done while the job was parked
+	isRetried   bool              // so was the job, which has not got the answer since
+	isWithdrawn bool              // a result in its answer is not good any more
+	isPartial   bool              // the job has asked for partial results
 }
 
 func (w *waitWalk) job(key string) *modelJob {
@@ -61,6 +64,11 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 			delete(w.jobs, key)
 			continue
 		}
+		if b.JobWait(key, "").Retired { // it is done, so it keeps nothing from being removed
+			job.mayGoBack = true
+			continue
+		}
+		w.followRewind(key, job)
 		for _, child := range job.children {
 			if items[child] == nil {
 				w.t.Fatalf("the child %s of %s was removed", child, key)
@@ -76,6 +84,25 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 		}
 		w.checkNoCircle(items)
 	}
+}
+
+// followRewind lets a job forget waits and children, but only if one of its answers is withdrawn.
+func (w *waitWalk) followRewind(key string, job *modelJob) {
+	b := w.board()
+	for name, m := range job.waits {
+		if stored := b.JobWait(key, name); stored != nil && m.isRead && stored.AnsweredGeneration == 0 {
+			job.mayGoBack = true
+		}
+	}
+	before := len(job.waits) + len(job.children)
+	maps.DeleteFunc(job.waits, func(name string, _ *modelWait) bool { return b.JobWait(key, name) == nil })
+	job.children = slices.DeleteFunc(job.children, func(child string) bool { return b.Awaited(key, "", child) == nil })
+	if len(job.waits)+len(job.children) < before {
+		if w.seen["forgot"]++; !job.mayGoBack {
+			w.t.Fatalf("%s has forgotten a wait or a child", key)
+		}
+	}
+	job.mayGoBack = job.mayGoBack && b.Unsettled()
 }
 
 // checkRoom runs after each log entry, and so after each part of a follow-up. The records of waits may have grown only if the
@@ -220,7 +247,7 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
 	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
 	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
-	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped
+	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped || old.Status().Word() == "done"
 	if !isEdited && !mayHaveNewInputs && !startsAfresh {
 		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
 	}
@@ -234,8 +261,12 @@ func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.L
 		wasRetried := !before.Lease(key).Pending() && items[key].Pending()
 		hasStopped := m.isRetried || !before.Lease(m.op.Key).Pending()
 		cameLate := items[key].Status().Word() == "done" && (hasStopped || items[key].Question)
-		if isLacking := !strings.HasPrefix(answer, "STATUS_DONE"); isLacking && (wasRetried || cameLate) {
+		isLacking := !strings.HasPrefix(answer, "STATUS_DONE")
+		if isLacking && (wasRetried || cameLate) {
 			m.isMended = true
+		}
+		if !isLacking && lineage.StandingOf(items[key]) != lineage.Good {
+			m.isWithdrawn = true
 		}
 	}
 }
@@ -244,14 +275,17 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 	b, l := w.board(), items[m.op.Key]
 	stored := b.JobWait(m.op.Key, m.op.Name)
 	m.noteRetries(before, items)
+	if stored.State == boardpb.JobWait_STATE_OVER && w.job(m.op.Key).mayGoBack { // its records may be partly dropped
+		return
+	}
 	if stored.State == boardpb.JobWait_STATE_OVER {
 		w.checkAnswer(m, stored)
 		return
 	}
 	if m.answer != nil {
-		isFinal, needsMending := m.isPartial && m.isUsed, m.isPartial || m.isUsed
-		mayBeRepeated := !isFinal && (m.isMended || !needsMending)
-		if w.seen["reopened"]++; !mayBeRepeated || !m.isRetried {
+		needsMending := m.isPartial || m.isUsed
+		isRepeated := m.isRetried && !needsMending || m.isMended
+		if w.seen["reopened"]++; !isRepeated && !m.isWithdrawn && l.Retried == nil {
 			w.t.Fatalf("the answer of %v was withdrawn", stored)
 		}
 		*m = modelWait{op: m.op, items: m.items, others: m.others, open: m.open}
@@ -260,7 +294,7 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 		return
 	}
 	m.takeIn(items)
-	hasPending := slices.ContainsFunc(slices.Collect(maps.Keys(m.items)), func(key string) bool { return items[key].Pending() })
+	hasPending := slices.ContainsFunc(slices.Collect(maps.Keys(m.items)), func(key string) bool { return items[key].Pending() || lineage.IsOutdated(items[key]) })
 	hasTimer := l.FreeTMs > 0
 	isLost := !m.op.Sleep && !hasPending || m.op.TimeoutMs != nil && !hasTimer
 	if isLost && !b.Unsettled() {

@@ -139,9 +139,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 		retryChild = `op retry_items {items {pattern: "claims/c1"}}`
 		endChild   = "txn claim claims/c1 ; complete claims/c1 gen=1 result=7"
 
-		sameAnswer = `its next run gets the same answer at "w", with results missing; if that is why it has failed, start it afresh`
 		needsItems = `its next run gets the same answer at "w", until the items that it lacks are answered or retried; see which`
-		keepsStep  = `its next run keeps the steps and children that it stored while a wait lacked results, the last of which is "s"; if they depend on that wait, start it afresh`
 	)
 	for name, test := range map[string]struct {
 		afterTimeout []string
@@ -150,15 +148,15 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 	}{
 		"nothing stored":             {[]string{notify, park, retryJob}, true, ""},
 		"a step":                     {[]string{store, park, retryJob}, false, needsItems},
-		"the child is retried first": {[]string{store, park, parkChild, retryChild, retryJob}, true, keepsStep},
-		"the child is retried last":  {[]string{store, park, parkChild, retryJob, retryChild}, true, keepsStep},
+		"the child is retried first": {[]string{store, park, parkChild, retryChild, retryJob}, true, ""},
+		"the child is retried last":  {[]string{store, park, parkChild, retryJob, retryChild}, true, ""},
 		"the job runs already":       {[]string{store, park, parkChild, retryJob, claimJob, retryChild}, false, ""},
-		"done while parked":          {[]string{store, park, endChild, retryJob}, true, keepsStep},
-		"done just after the retry":  {[]string{store, park, retryJob, endChild}, true, keepsStep},
+		"done while parked":          {[]string{store, park, endChild, retryJob}, true, ""},
+		"done just after the retry":  {[]string{store, park, retryJob, endChild}, true, ""},
 		"done while it ran":          {[]string{store, endChild, park, retryJob}, false, needsItems},
 		"partial":                    {[]string{partial, park, retryJob}, false, needsItems},
 		"partial and mended":         {[]string{partial, park, endChild, retryJob}, true, ""},
-		"partial and a step":         {[]string{partial, store, park, endChild, retryJob}, false, sameAnswer},
+		"partial and a step":         {[]string{partial, store, park, endChild, retryJob}, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := withParent(t, "")
@@ -184,7 +182,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 	}
 }
 
-func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *testing.T) {
+func TestAJobForgetsWhatItMadeWhileAWaitLackedResults(t *testing.T) {
 	const (
 		report = `op store_steps {%s steps {name: "report" value: "1"}}`
 		alert  = `op store_steps {%s steps {name: "alert" value: "1"}}`
@@ -194,12 +192,12 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 	)
 	for name, test := range map[string]struct {
 		afterTimeout []string
-		want         string
+		forgotten    []string
 	}{
-		"nothing stored":        {[]string{giveUp}, ""},
-		"it gives up":           {[]string{alert, report, giveUp}, "report"},
-		"it fails in other way": {[]string{report, park}, "report"},
-		"a child":               {[]string{alert, child, giveUp}, "claims/merge"},
+		"nothing stored":        {[]string{giveUp}, nil},
+		"it gives up":           {[]string{alert, report, giveUp}, []string{"alert", "report"}},
+		"it fails in other way": {[]string{report, park}, []string{"report"}},
+		"a child":               {[]string{alert, child, giveUp}, []string{"alert"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := withParent(t, "")
@@ -211,18 +209,15 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 			}
 			r.finishItem("claims/c1")
 			r.must(`op retry_items {items {pattern: "claims/p"}}`)
+			r.wantSteps("before")
+			if got := r.board().JobWait("claims/p", "").Forgotten; !slices.Equal(got, test.forgotten) {
+				t.Errorf("the job names %q as forgotten, want %q", got, test.forgotten)
+			}
+			if child := r.board().Lease("claims/merge"); child != nil && !child.Cancelled {
+				t.Errorf("the child goes on: %v", child)
+			}
 			r.must("claim claims/p")
 			r.wantWait(allParts+" timeout_ms: 0", "c1:done7")
-			r.must(`op store_steps {%s steps {name: "later" value: "1"}}`, r.leaseOfParent())
-			r.must(`op complete {%s result: "1"}`, r.leaseOfParent())
-			if got := r.restored().View().Board(r.board().Name()).Lease("claims/p").KeptWork; got != test.want {
-				t.Errorf("the result is marked with %q, want %q", got, test.want)
-			}
-			r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_DONE}}`)
-			r.finishItem("claims/p")
-			if got := r.board().Lease("claims/p").KeptWork; got != "" {
-				t.Errorf("the result of a fresh start is marked with %q", got)
-			}
 		})
 	}
 }
@@ -382,7 +377,7 @@ func TestALoopMayPostMoreChildrenOfAPatternAfterItsWait(t *testing.T) {
 	r.wantWait(allParts, "c1:done7")
 }
 
-func TestARetryNamesAJobThatKeepsTheOldResult(t *testing.T) {
+func TestARetryNamesAJobThatHasTheOldResultOrRedoesIt(t *testing.T) {
 	for _, then := range []string{"runs", "sleeps", "is cancelled"} {
 		r := pastItsChild(t)
 		switch then {
@@ -401,9 +396,10 @@ func TestARetryNamesAJobThatKeepsTheOldResult(t *testing.T) {
 			t.Error(tally)
 		}
 		r.finishItem("claims/c1")
-		r.wantWhyOfParent(`its wait "w" keeps a result of claims/c1 that was sent back`)
-		if tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`); tally.Outdated != 1 || tally.Dependents != 0 {
-			t.Error(tally)
+		// A sleeping job has stored nothing since, so it has gone back by itself.
+		tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`)
+		if isRedone := tally.Dependents == 1; isRedone != (then == "runs") || tally.Outdated != 0 {
+			t.Error(then, tally)
 		}
 	}
 }

@@ -363,7 +363,7 @@ func TestRetentionMakesRoomAfterEachStepThatFiresATrigger(t *testing.T) {
 	}
 }
 
-func TestAnItemThatABatchUnblocksHearsOfTheInputsThatItPushedOut(t *testing.T) {
+func TestAnItemThatABatchUnblocksHearsOfTheInputsThatItPushedOutAtLevel6(t *testing.T) {
 	for name, c := range map[string]struct {
 		waitsFor string
 		last     proto.Message
@@ -373,7 +373,7 @@ func TestAnItemThatABatchUnblocksHearsOfTheInputsThatItPushedOut(t *testing.T) {
 		"a prerequisite":     {`needs: "claims/b/1"`, &boardpb.Complete{Key: "claims/b/1", Generation: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newTextRig(t, MaxLevel)
+			r := newTextRig(t, state.Level6)
 			r.must(`set {key: "claims/b/1" value: "1"}`)
 			r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 4}}}`)
 			loop := r.open("w1", "n")

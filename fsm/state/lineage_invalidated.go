@@ -3,8 +3,10 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
@@ -135,18 +137,26 @@ func (x *Txn) markWithdrawn(l *boardpb.Lease, what boardpb.Lineage_Withdrawn, w 
 	}
 }
 
-// withCitedMark returns the held item l, or a copy that is marked as outdated, if its result cites a record which somebody else has
-// invalidated while it ran. A job that cites an earlier invalidated record has seen the mark, and may be correcting that record.
+// withCitedMark returns the held item l, or a copy that is marked as outdated, if its result rests on a record which somebody else
+// has invalidated while it ran. A job that cites an earlier invalidated record has seen the mark, and may be correcting that record.
+// The search is bounded. Readers still see the mark of a record beyond it.
 func (x *Txn) withCitedMark(l *boardpb.Lease, resultRef string) *boardpb.Lease {
 	if !x.HasInvalidations() || lineage.OutdatedBy(l) != "" || handsOnAnyResult(x) {
 		return l
 	}
-	for _, cited := range x.HeaderAt(splitRef(resultRef)).GetCites() {
-		if v := x.Invalidation(cited); v != nil && v.TMs > l.AcquiredTMs && v.Author != l.Owner && cited != x.OriginOf(l.Key).Cause {
+	// The cause of a triggered item is left out, because its invalidation has marked the item already.
+	isCause := func(ref string) bool { return ref == x.OriginOf(l.Key).Cause }
+	todo := slices.DeleteFunc(slices.Clone(x.HeaderAt(splitRef(resultRef)).GetCites()), isCause)
+	for i := 0; i < min(len(todo), maxInherited); i++ {
+		x.s.budget.Spend(2 * budget.Read)
+		if v := x.Invalidation(todo[i]); v != nil && v.TMs > l.AcquiredTMs && v.Author != l.Owner {
 			x.spoilSteps(l.Key)
 			l = x.CloneLease(l)
 			lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy = l.Key })
 			break
+		}
+		if len(todo) < maxInherited && strings.HasPrefix(todo[i], "kv:") {
+			todo = append(append(todo, x.b.citesOf(todo[i])...), x.b.ancestryOf(todo[i]).GetRefs()...)
 		}
 	}
 	return l
