@@ -39,7 +39,7 @@ type Steered struct {
 	Changed    uint64 // selected items
 	Dependents uint64 // other items that were cancelled or redone with them
 	Held       uint64 // leases that Cancel or Retry ended, or items that Edit left alone because they are held
-	Forbidden  uint64 // items that the caller may not change
+	Forbidden  uint64 // items that the caller may not change, including dependents and descendants
 	Unknown    uint64 // keys of Selection.Keys that are no items; a dry run does not count them
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, would wait for themselves, or have reached max_rounds
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
@@ -49,8 +49,7 @@ type Steered struct {
 	Children uint64 // children, and children of those, that Cancel withdrew too
 	// ChildrenLeft counts the unfinished items that the selection's cancelled items have posted as children, or have waited for.
 	ChildrenLeft uint64
-	// ChildrenUnknown says that ChildrenLeft was not counted: the board did not answer, or this was a dry run with
-	// CancelOptions.Children.
+	// ChildrenUnknown says that ChildrenLeft was not counted, because the board did not answer.
 	ChildrenUnknown bool
 
 	outdatedKeys, childrenLeftKeys, unknownKeys [10]string // an array keeps the type comparable
@@ -66,14 +65,15 @@ func (s Steered) OutdatedKeys() []string {
 type CancelOptions struct {
 	Reason     string
 	Dependents bool // also cancel the items that need a cancelled one, directly or through others
-	// Children also cancels the items that the selected items' jobs have posted as children, and their children in turn. That
-	// includes the children of selected items that were cancelled before. To cancel only those children, select the status
-	// cancelled. An item that a job only waited for stays.
+	// Children also cancels the unfinished descendants of the selected items: what their jobs have posted as children, and the
+	// children of those. That includes the descendants of items that are done or cancelled already, unless Selection.Statuses leaves
+	// those out. An item that a job only waited for, or posted without the option Child, stays.
 	Children bool
 }
 
 func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
-	return &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: &boardpb.CancelItems{Items: s, Reason: o.Reason, Dependents: o.Dependents}}}
+	op := &boardpb.CancelItems{Items: s, Reason: o.Reason, Dependents: o.Dependents, Children: o.Children}
+	return &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: op}}
 }
 
 // Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
@@ -87,29 +87,16 @@ func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
 // chain, the poster of the first item may also cancel the later ones.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	ctx = partway.Track(ctx)
-	total, err := b.cancelSelected(ctx, items, opts)
-	looksForChildren := opts.Children || total.mayLeaveChildren
+	total, err := b.steer(ctx, items, opts.command)
+	mayLeaveChildren := total.mayLeaveChildren
 	// Callers compare Steered values, so this private flag must not stay set.
 	total.mayLeaveChildren = false
-	if err != nil || items.DryRun || !looksForChildren {
-		total.ChildrenUnknown = opts.Children
-		if err != nil {
-			return total, err
-		}
-		return b.refuseIfPartial(ctx, items, total, 0)
+	if err != nil {
+		return total, err
 	}
-	parents := items.Keys
-	if items.Pattern != "" {
-		parents = []string{items.Pattern}
+	if mayLeaveChildren && !items.DryRun {
+		b.countChildrenLeft(ctx, items, &total)
 	}
-	if opts.Children {
-		children, err := b.cancelChildren(ctx, parents, opts, &total)
-		if err != nil {
-			return total, ofAllCommands(ctx, err)
-		}
-		parents = slices.Concat(parents, children)
-	}
-	b.countChildrenLeft(ctx, parents, &total)
 	return b.refuseIfPartial(ctx, items, total, 0)
 }
 
@@ -246,6 +233,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		total.mayLeaveChildren = total.mayLeaveChildren || res.Field == leaseinfo.FieldHasWaits
 		total.Changed += tally.GetChanged()
 		total.Dependents += tally.GetDependents()
+		total.Children += tally.GetChildren()
 		total.Held += tally.GetHeld()
 		total.Forbidden += tally.GetForbidden()
 		total.Done += tally.GetDone()

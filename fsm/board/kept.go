@@ -207,7 +207,7 @@ func summarize(x *state.Txn, r *boardpb.Result, k *boardpb.Kept) {
 	k.Outcome, k.Code, k.Rev, k.Version, k.Generation = r.Outcome, r.Code, r.Rev, r.Version, r.Generation
 	k.Who = cmp.Or(r.Holder, r.Author, r.Incarnation, strings.Join(r.Tally.GetOutdatedKeys(), " "))
 	k.Number = max(r.Limit, r.Next, r.OldestRev, r.Tally.GetDone(), r.Tally.GetOutdated())
-	k.ExpiresTMs, k.Field, k.Got = r.ExpiresTMs, r.Field, max(r.Got, r.Tally.GetWithdrawn())
+	k.ExpiresTMs, k.Field, k.Got = r.ExpiresTMs, r.Field, max(r.Got, r.Tally.GetWithdrawn(), r.Tally.GetChildren())
 	waits := c.GetClaim().GetWaitMs() > 0 // whoever cancels it does not send the body again
 	if named := cmp.Or(r.Key, r.Loop); named != bodyKey(c) || waits {
 		k.Key = named

@@ -94,8 +94,20 @@ func checkSelection(s *boardpb.Selection, takes string, allowed func(boardpb.Ite
 	return nil
 }
 
+// maxPlaceInTree has room for four numbers.
+const maxPlaceInTree = 96
+
 func checkCancel(o *boardpb.CancelItems) *boardpb.Result {
-	return firstBad(checkSelection(o.Items, "cancel takes the items that are not done", func(s boardpb.ItemStatus) bool {
+	items := o.Items
+	// A step that ends within a tree puts a space and its place in the tree behind the key.
+	if key, place, found := strings.Cut(items.GetFrom(), " "); found && o.Children {
+		if key == "" || len(place) > maxPlaceInTree {
+			return bad("from", "give the key of the answer to the step before")
+		}
+		items = proto.CloneOf(items)
+		items.From = key
+	}
+	return firstBad(checkSelection(items, "cancel takes the items that are not done", func(s boardpb.ItemStatus) bool {
 		return s != boardpb.ItemStatus_ITEM_STATUS_DONE
 	}), checkText("reason", o.Reason, state.MaxText))
 }
@@ -207,9 +219,9 @@ func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		r.Tally.Outdated = k.Number
 		r.Tally.OutdatedKeys = strings.Fields(k.Who)
 		r.Tally.Withdrawn = k.Got
-		r.Got = 0
 	} else {
 		r.Tally.Done = k.Number
+		r.Tally.Children = k.Got
 	}
-	r.Limit = 0
+	r.Got, r.Limit = 0, 0
 }

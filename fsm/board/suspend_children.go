@@ -303,6 +303,9 @@ func markChild(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Re
 	if r := RoomFor(x, item.Key, state.LeaseBytes+uint64(len(o.Step))); r != nil {
 		return r
 	}
+	if !state.ChildrenStayUnlinked(x) {
+		x.LinkChild(x.Lease(o.Fence.Key), x.Lease(item.Key))
+	}
 	x.MarkChild(x.Lease(o.Fence.Key), &boardpb.Awaited{Item: item.Key, Assignee: item.Assignee, InputSum: sumOfChild(item), Step: o.Step})
 	return nil
 }

@@ -1407,6 +1407,7 @@ const (
 	FollowUp_KIND_RETIRE      FollowUp_Kind = 18 // make the records of a job's waits agree with whether the job is done
 	FollowUp_KIND_CANCEL      FollowUp_Kind = 19 // cancel a child that a job has forgotten, with its descendants
 	FollowUp_KIND_START       FollowUp_Kind = 20 // park, cancel or rewind an item whose inputs do not let it start
+	FollowUp_KIND_HAND_UP     FollowUp_Kind = 21 // give the children of an item that was removed to its parent
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1433,6 +1434,7 @@ var (
 		18: "KIND_RETIRE",
 		19: "KIND_CANCEL",
 		20: "KIND_START",
+		21: "KIND_HAND_UP",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1456,6 +1458,7 @@ var (
 		"KIND_RETIRE":      18,
 		"KIND_CANCEL":      19,
 		"KIND_START":       20,
+		"KIND_HAND_UP":     21,
 	}
 )
 
@@ -12676,11 +12679,14 @@ type Lineage struct {
 	NoFeeder    bool              `protobuf:"varint,14,opt,name=no_feeder,json=noFeeder,proto3" json:"no_feeder,omitempty"`          // a whole search has found none, and nothing has happened since that could change this
 	Withdrawn   Lineage_Withdrawn `protobuf:"varint,15,opt,name=withdrawn,proto3,enum=raftboard.board.v1.Lineage_Withdrawn" json:"withdrawn,omitempty"`
 	// It is blocked, because this need, entry of after or cause has an outdated result. Its own key: its job's saved work is outdated.
-	HeldUpBy      string `protobuf:"bytes,16,opt,name=held_up_by,json=heldUpBy,proto3" json:"held_up_by,omitempty"`
-	LacksInput    bool   `protobuf:"varint,17,opt,name=lacks_input,json=lacksInput,proto3" json:"lacks_input,omitempty"`    // the board has parked it without a run, because an input is gone or invalidated
-	AcceptsGaps   bool   `protobuf:"varint,18,opt,name=accepts_gaps,json=acceptsGaps,proto3" json:"accepts_gaps,omitempty"` // as in Item
-	AcceptedRev   uint64 `protobuf:"varint,19,opt,name=accepted_rev,json=acceptedRev,proto3" json:"accepted_rev,omitempty"` // at which somebody accepted its outdated result or the gaps in its input
-	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`       // the posted_pos of its nearest ancestor on the board, among the jobs that posted it as a child
+	HeldUpBy    string `protobuf:"bytes,16,opt,name=held_up_by,json=heldUpBy,proto3" json:"held_up_by,omitempty"`
+	LacksInput  bool   `protobuf:"varint,17,opt,name=lacks_input,json=lacksInput,proto3" json:"lacks_input,omitempty"`    // the board has parked it without a run, because an input is gone or invalidated
+	AcceptsGaps bool   `protobuf:"varint,18,opt,name=accepts_gaps,json=acceptsGaps,proto3" json:"accepts_gaps,omitempty"` // as in Item
+	AcceptedRev uint64 `protobuf:"varint,19,opt,name=accepted_rev,json=acceptedRev,proto3" json:"accepted_rev,omitempty"` // at which somebody accepted its outdated result or the gaps in its input
+	// Its nearest ancestor among the jobs that post children is the item whose key has this sum (see Lease.child_of), unless that
+	// item was posted after parent_pos.
+	ParentSum     uint64 `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
+	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12844,6 +12850,13 @@ func (x *Lineage) GetAcceptsGaps() bool {
 func (x *Lineage) GetAcceptedRev() uint64 {
 	if x != nil {
 		return x.AcceptedRev
+	}
+	return 0
+}
+
+func (x *Lineage) GetParentSum() uint64 {
+	if x != nil {
+		return x.ParentSum
 	}
 	return 0
 }
@@ -15059,6 +15072,8 @@ type FollowUp struct {
 	CauseItem     string    `protobuf:"bytes,17,opt,name=cause_item,json=causeItem,proto3" json:"cause_item,omitempty"`     // feature level 7. invalidated: the item whose job did that
 	CutPos        uint64    `protobuf:"varint,18,opt,name=cut_pos,json=cutPos,proto3" json:"cut_pos,omitempty"`             // feature level 7. rewind: it forgets what has this place in the order of posting, or a later one
 	CutRev        uint64    `protobuf:"varint,19,opt,name=cut_rev,json=cutRev,proto3" json:"cut_rev,omitempty"`             // feature level 7. rewind: if not 0, also what has no place and is of this rev or a later one
+	ParentSum     uint64    `protobuf:"varint,20,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`    // feature level 7. hand_up: as in the Lineage of the removed item
+	ParentPos     uint64    `protobuf:"varint,21,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15222,6 +15237,20 @@ func (x *FollowUp) GetCutPos() uint64 {
 func (x *FollowUp) GetCutRev() uint64 {
 	if x != nil {
 		return x.CutRev
+	}
+	return 0
+}
+
+func (x *FollowUp) GetParentSum() uint64 {
+	if x != nil {
+		return x.ParentSum
+	}
+	return 0
+}
+
+func (x *FollowUp) GetParentPos() uint64 {
+	if x != nil {
+		return x.ParentPos
 	}
 	return 0
 }
@@ -16123,6 +16152,7 @@ type Tally struct {
 	Outdated       uint64                 `protobuf:"varint,16,opt,name=outdated,proto3" json:"outdated,omitempty"`                            // retry: done and held items that keep a result which was sent back (feature level 4)
 	OutdatedKeys   []string               `protobuf:"bytes,17,rep,name=outdated_keys,json=outdatedKeys,proto3" json:"outdated_keys,omitempty"` // the first 10 of them
 	Withdrawn      uint64                 `protobuf:"varint,18,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                          // retry: items that triggers had posted for such a result, and that are now cancelled (feature level 5)
+	Children       uint64                 `protobuf:"varint,19,opt,name=children,proto3" json:"children,omitempty"`                            // cancel: descendants that were cancelled with them (feature level 7)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -16279,6 +16309,13 @@ func (x *Tally) GetOutdatedKeys() []string {
 func (x *Tally) GetWithdrawn() uint64 {
 	if x != nil {
 		return x.Withdrawn
+	}
+	return 0
+}
+
+func (x *Tally) GetChildren() uint64 {
+	if x != nil {
+		return x.Children
 	}
 	return 0
 }
@@ -19534,7 +19571,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xae\x06\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xcd\x06\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -19561,6 +19598,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"lacksInput\x12!\n" +
 	"\faccepts_gaps\x18\x12 \x01(\bR\vacceptsGaps\x12!\n" +
 	"\faccepted_rev\x18\x13 \x01(\x04R\vacceptedRev\x12\x1d\n" +
+	"\n" +
+	"parent_sum\x18\x15 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
 	"parent_pos\x18\x14 \x01(\x04R\tparentPos\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
@@ -19812,7 +19851,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xd0\a\n" +
+	"removedPos\"\xa0\b\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19839,7 +19878,11 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"cause_item\x18\x11 \x01(\tR\tcauseItem\x12\x17\n" +
 	"\acut_pos\x18\x12 \x01(\x04R\x06cutPos\x12\x17\n" +
-	"\acut_rev\x18\x13 \x01(\x04R\x06cutRev\"\xfd\x02\n" +
+	"\acut_rev\x18\x13 \x01(\x04R\x06cutRev\x12\x1d\n" +
+	"\n" +
+	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
+	"\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\x8f\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19866,7 +19909,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vKIND_RETIRE\x10\x12\x12\x0f\n" +
 	"\vKIND_CANCEL\x10\x13\x12\x0e\n" +
 	"\n" +
-	"KIND_START\x10\x14\"\x9a\x01\n" +
+	"KIND_START\x10\x14\x12\x10\n" +
+	"\fKIND_HAND_UP\x10\x15\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -19984,7 +20028,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"not_unique\x18\xa4\x01 \x01(\bR\tnotUniqueB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\x91\x04\n" +
+	"_failed_op\"\xad\x04\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -20006,7 +20050,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04done\x18\x0f \x01(\x04R\x04done\x12\x1a\n" +
 	"\boutdated\x18\x10 \x01(\x04R\boutdated\x12#\n" +
 	"\routdated_keys\x18\x11 \x03(\tR\foutdatedKeys\x12\x1c\n" +
-	"\twithdrawn\x18\x12 \x01(\x04R\twithdrawn\"O\n" +
+	"\twithdrawn\x18\x12 \x01(\x04R\twithdrawn\x12\x1a\n" +
+	"\bchildren\x18\x13 \x01(\x04R\bchildren\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +

@@ -187,6 +187,7 @@ func (x *Txn) followLease(key string, rec storedLease, old, l *boardpb.Lease) {
 		b.followLineage(key, old, l)
 		b.followAfter(key, activeAfter(old), activeAfter(l))
 	}
+	b.followFamily(key, old, l)
 	b.followSentBack(key, old.GetRetried(), l.GetRetried())
 	if IsPathLock(key) {
 		x.s.lockChanged(b, key, old, l)

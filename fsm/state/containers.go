@@ -60,6 +60,9 @@ func newStringMap(degree int) *stringMap { return (*stringMap)(btree.NewMap[stri
 func (c *stringMap) Len() int                            { return (*btree.Map[string, string])(c).Len() }
 func (c *stringMap) Min() (string, string, bool)         { return (*btree.Map[string, string])(c).Min() }
 func (c *stringMap) Scan(each func(string, string) bool) { (*btree.Map[string, string])(c).Scan(each) }
+func (c *stringMap) Get(key string) (string, bool) {
+	return (*btree.Map[string, string])(c).Get(key)
+}
 func (c *stringMap) Delete(key string) (string, bool) {
 	return (*btree.Map[string, string])(c).Delete(key)
 }

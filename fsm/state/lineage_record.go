@@ -17,6 +17,7 @@ const (
 	doubtfulSourceTag, invalidatedTag            = 6, 7
 	withdrawnTag, heldUpByTag, lacksInputTag     = 15, 16, 17
 	acceptsGapsTag, acceptedRevTag, parentPosTag = 18, 19, 20
+	parentSumTag                                 = 21
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -54,6 +55,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	e.flagField(acceptsGapsTag, v.AcceptsGaps)
 	e.added(acceptedRevTag, v.AcceptedRev)
 	e.added(parentPosTag, v.ParentPos)
+	e.added(parentSumTag, v.ParentSum)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -94,6 +96,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	v.AcceptsGaps = r.added(acceptsGapsTag) != 0
 	v.AcceptedRev = r.added(acceptedRevTag)
 	v.ParentPos = r.added(parentPosTag)
+	v.ParentSum = r.added(parentSumTag)
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.
@@ -106,6 +109,9 @@ func lineageMemory(l *boardpb.Lease) (memory int) {
 			if head != "" {
 				memory += linkMemory + len(l.Key) + 2*len(head)
 			}
+		}
+		if v.ParentSum != 0 {
+			memory += familyMemory
 		}
 		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
 	}

@@ -20,7 +20,7 @@ func (b *board) recount() {
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
 	b.sentBack = links{}
-	b.lineage = lineageIndex{}
+	b.lineage, b.family = lineageIndex{}, stringMap{}
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()
@@ -145,6 +145,7 @@ func (b *board) recountLeases(old *replacedList) {
 		b.followNeeds(key, nil, l)
 		b.followDoneAfter(key, nil, l)
 		b.followLineage(key, nil, l)
+		b.followFamily(key, nil, l)
 		b.followSentBack(key, nil, l.Retried)
 		if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
 			b.followTomb(key, nil, nil)

@@ -140,6 +140,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		clearItemFields(l)
 		x.noteRemoval(old)
+		x.handUpChildren(old)
 		x.noteLost(old)
 		x.endRunsOf(old)
 	case !old.GetPosted() && x.AtLevel(Level2):

@@ -138,6 +138,7 @@ func (x *Txn) Remove(key string) (version uint64) {
 	}
 	l := x.Lease(key)
 	x.noteRemoval(l)
+	x.handUpChildren(l)
 	x.noteLost(l)
 	x.endRunsOf(l)
 	x.linkNeeds(l, nil)

@@ -18,18 +18,13 @@ type canceller struct {
 
 func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 	c := canceller{step: newStep(x, op.Items, ready, delayed, blocked, held, parked), op: op, seen: map[string]bool{}}
-	// An item cannot be cancelled twice, so that status is taken out of the selection. takesCancelled remembers whether the caller
-	// asked for it, by name or by naming no status.
-	takesCancelled := len(op.Items.Statuses) == 0 || slices.Contains(c.statuses, cancelled)
+	// An item cannot be cancelled twice, so that status is taken out of the selection.
 	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
-	// The last two arguments make run also visit an item that is cancelled already, if it has dependents left to cancel. The step
-	// before may have left them, or an earlier cancel that did not include dependents.
-	r := c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
-		hasDependentsToCancel := op.Dependents && l.Dependents > 0
-		// From is the key at which the step before stopped.
-		isWanted := takesCancelled || l.Key == op.Items.From
-		return hasDependentsToCancel && isWanted && c.mayChange(l)
-	})
+	take := cancelSelected
+	if op.Children {
+		take = cancelTrees
+	}
+	r := take(c)
 	// If the board has waiting jobs, tell the caller that a cancelled job may have left children behind.
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
 		r.Field = leaseinfo.FieldHasWaits
@@ -37,9 +32,21 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 	return r
 }
 
+func cancelSelected(c canceller) *boardpb.Result {
+	takesCancelled := len(c.items.Statuses) == 0 || slices.Contains(c.items.Statuses, cancelled)
+	// The last two arguments make run also visit an item that is cancelled already, if it has dependents left to cancel. The step
+	// before may have left them, or an earlier cancel that did not include dependents.
+	return c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
+		hasDependentsToCancel := c.op.Dependents && l.Dependents > 0
+		// From is the key at which the step before stopped.
+		isWanted := takesCancelled || l.Key == c.items.From
+		return hasDependentsToCancel && isWanted && c.mayChange(l)
+	})
+}
+
 func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if !l.Cancelled && !c.seen[l.Key] {
-		c.cancelOne(l)
+		c.cancelOne(l, &c.tally.Dependents)
 	}
 	if !c.op.Dependents || l.Dependents == 0 {
 		return true, nil
@@ -47,14 +54,15 @@ func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	return c.cancelDependents(l), nil
 }
 
-func (c canceller) cancelOne(l *boardpb.Lease) {
+// cancelOne cancels an item. If that is not selected, it is counted in others.
+func (c canceller) cancelOne(l *boardpb.Lease, others *uint64) {
 	if c.items.DryRun && l.Key < c.items.From && c.selects(l) { // an earlier step has counted it
 		return
 	}
 	if c.selects(l) {
 		c.tally.Changed++
 	} else {
-		c.tally.Dependents++
+		*others++
 	}
 	if l.Status() == held {
 		c.tally.Held++
@@ -89,7 +97,7 @@ func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
 		if len(path) == 0 {
 			return true
 		}
-		c.cancelOne(l)
+		c.cancelOne(l, &c.tally.Dependents)
 	}
 	return false
 }
@@ -100,12 +108,17 @@ func (c canceller) takes(l, dependent *boardpb.Lease) bool {
 		return false
 	}
 	c.seen[dependent.Key] = true
-	reach := board.Reach{Board: c.x.BoardName(), Keys: []string{dependent.Key}}
-	allowed := c.mayChange(dependent) && board.Admit(c.x.Cluster(), c.x.Command().Actor, reach) == nil
+	allowed := c.mayCancel(dependent)
 	if !allowed && !c.selects(dependent) { // run counts a selected item when it reaches that key
 		c.tally.Forbidden++
 	}
 	return allowed
+}
+
+// mayCancel is mayChange for an item that the caller has not named, and which may therefore lie beyond its token's scope.
+func (c canceller) mayCancel(l *boardpb.Lease) bool {
+	reach := board.Reach{Board: c.x.BoardName(), Keys: []string{l.Key}}
+	return c.mayChange(l) && board.Admit(c.x.Cluster(), c.x.Command().Actor, reach) == nil
 }
 
 // weight is how many changes an item counts for, given its number of links to prerequisites (its Needs and After). It keeps a

@@ -24,7 +24,7 @@ import (
 
 // selectionOf is nil for a command that is not on items.
 func selectionOf(c *boardpb.Command) *boardpb.Selection {
-	switch o := c.Op.(type) {
+	switch o := c.GetOp().(type) {
 	case *boardpb.Command_CancelItems:
 		return o.CancelItems.GetItems()
 	case *boardpb.Command_RetryItems:
@@ -154,5 +154,6 @@ func stepOrNil(x *state.Txn) *boardpb.Result {
 func sum(a, b *boardpb.Tally) *boardpb.Tally {
 	return &boardpb.Tally{Changed: a.GetChanged() + b.GetChanged(), Dependents: a.GetDependents() + b.GetDependents(), Held: a.GetHeld() + b.GetHeld(),
 		Forbidden: a.GetForbidden() + b.GetForbidden(), Skipped: a.GetSkipped() + b.GetSkipped(), Done: a.GetDone() + b.GetDone(),
-		Withdrawn: a.GetWithdrawn() + b.GetWithdrawn(), Outdated: a.GetOutdated() + b.GetOutdated(), OutdatedKeys: firstKeys(slices.Concat(a.GetOutdatedKeys(), b.GetOutdatedKeys()))}
+		Children: a.GetChildren() + b.GetChildren(), Withdrawn: a.GetWithdrawn() + b.GetWithdrawn(), Outdated: a.GetOutdated() + b.GetOutdated(),
+		OutdatedKeys: firstKeys(slices.Concat(a.GetOutdatedKeys(), b.GetOutdatedKeys()))}
 }

@@ -12,6 +12,9 @@
 //
 //	step.go                          a selection, who may change its items, and the bounds of a step
 //	cancel.go, retry.go, edit.go     the three commands on items
+//	tree.go                          the walk through a job's descendants
+//	cancel_children.go               a cancel that takes those along
+//	cancel_forgotten.go              the board's own cancel of the children that a job has forgotten
 //	outdated.go                      the items that have used a result which a retry discards
 //	carryon.go                       the steps after the first, and their counts
 //	parts.go                         the wait for the next part of a long list of keys
@@ -21,6 +24,7 @@
 // A long list of keys travels in parts of 1,024, and the client sends each part. Under a hook, a step has 128 items. In
 // both cases, claims wait up to 5 s for the client to send the next part or step.
 //
-// Dry runs have two limits. With dependents, a dry run takes a single step for each part, and may count the same item in two
-// parts. A dry run of an edit does not find a cycle that leads through several of the edited items.
+// Dry runs have three limits. With dependents, a dry run takes a single step for each part, and may count the same item in two
+// parts. A dry run of an edit does not find a cycle that leads through several of the edited items. With children, a dry
+// run counts a child that a job of another tree has posted since, but not the descendants of that child.
 package steer

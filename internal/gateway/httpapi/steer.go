@@ -33,7 +33,7 @@ func cancelItems(q *request, in *struct {
 	steeredItems
 	Reason     string `json:"reason" doc:"Why the work is withdrawn."`
 	Dependents bool   `json:"dependents" doc:"Also cancel the items that need a cancelled one, directly or through others."`
-	Children   bool   `json:"children,omitempty" doc:"Also cancel the items that their jobs have posted as children, and theirs. A dry run does not count those."`
+	Children   bool   `json:"children,omitempty" doc:"Also cancel the items that their jobs have posted as children, and theirs, even below items that are done or cancelled."`
 }) (jsonform.Object, error) {
 	return in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
 		return q.board.Cancel(ctx, items, client.CancelOptions{Reason: in.Reason, Dependents: in.Dependents, Children: in.Children})

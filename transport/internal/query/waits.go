@@ -104,19 +104,14 @@ func (p *waitsPage) listLeft() *boardpb.Result {
 	}
 	b := p.board
 	from, _, _ := strings.Cut(p.query.After, " ") // After is "JOB ITEM"; see cursorOf
-	var keys []string
-	b.ItemsUnder(parents, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, func(l *boardpb.Lease) bool {
-		if l.Key >= from && b.JobWait(l.Key, "") != nil && b.Scope().Reaches(l.Key) {
-			keys = append(keys, strings.Clone(l.Key))
+	prefix := parents.Prefix()
+	b.PeekLeases(max(prefix, from), func(key string, l *boardpb.Lease) bool {
+		isCancelledJob := l.Cancelled && parents.Match(key) && b.JobWait(key, "") != nil
+		if isCancelledJob && b.Scope().Reaches(key) && !p.addLeftOf(strings.Clone(key)) {
+			return false
 		}
-		return true
+		return !parents.Literal() && strings.HasPrefix(key, prefix)
 	})
-	slices.Sort(keys)
-	for _, key := range keys {
-		if !p.addLeftOf(key) {
-			break
-		}
-	}
 	return nil
 }
 

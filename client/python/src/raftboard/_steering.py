@@ -88,8 +88,8 @@ class SteeringCalls(Client):
         and `dry_run` only counts. A single key that cannot be changed raises an Error. Otherwise such
         items raise Refused, after the others have been changed. Its `json` has the counts.
 
-        `children` also cancels what their jobs have posted with `child=True`, and the children of those.
-        Otherwise these go on, and a warning names them.
+        `children` also cancels what their jobs have posted with `child=True`, and the children of those, even
+        below items that are done or cancelled. Otherwise these go on, and a warning names them.
         """
         body = given(reason=reason or None, dependents=dependents or None, children=children or None)
         return await self._steer("cancel", items, status, dry_run, idempotency_key, body)

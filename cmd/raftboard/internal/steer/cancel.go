@@ -17,7 +17,8 @@ func (a *app) cancelCommand() *cobra.Command {
 		Long: `A worker that holds a cancelled item loses its lease at once, and can hand in no result. Items that
 need a cancelled one are stuck until you retry it, or cancel them too with --dependents.
 "raftboard retry PATTERN --status cancelled" brings cancelled items back.
-The children that its job has posted with --child go on, unless you cancel them with --children.
+The children that its job has posted with --child go on, unless you add --children.
+That stops every unfinished descendant, even if the item itself is done or cancelled already.
 
 ` + whoMay + "\nYou may also cancel the items that the jobs of your items have posted.",
 		Example: `raftboard post claims/old-1 1 && raftboard post claims/old-2 2
@@ -59,12 +60,8 @@ const maxCounted = 10_000
 
 // noteStuck tells of the items that a cancel leaves waiting in vain. A dry run with dependents counts them.
 func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total client.Steered) {
-	// The counts of the whole board can show cheaply that nothing is stuck. A token that is limited to some keys may not read them, and
-	// the function then goes on without them.
-	all, _, err := b.Queue(ctx, "**", client.ReadOptions{})
-	counts := all.GetCounts()
-	nothingIsStuck := counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0
-	if err == nil && nothingIsStuck {
+	counts, mayBeStuck := countsIfStuck(ctx, b, s)
+	if !mayBeStuck {
 		return
 	}
 	stuck := "the dependents of those items, if they have any," // the wording if they cannot be counted
@@ -96,3 +93,26 @@ func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total
 		a.console.Suggest("note: that leaves $stuck stuck; to cancel those too: {cancel $pattern --status cancelled --dependents}", stuck, s.Pattern)
 	}
 }
+
+// countsIfStuck tells whether a cancel may leave items stuck, and if so counts the items of the board. A token that is limited to
+// some keys may not read those counts, which are then zero.
+func countsIfStuck(ctx context.Context, b *client.Board, s selection) (_ *boardpb.NamespaceCounts, mayBeStuck bool) {
+	if !s.isKey() {
+		all, _, err := b.Queue(ctx, "**", client.ReadOptions{})
+		nothingIsStuck := all.GetCounts().GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0
+		return all.GetCounts(), err != nil || !nothingIsStuck
+	}
+	// To count the stuck items of the queue, the node would look at every blocked one. A single item knows its dependents.
+	if got, _, err := b.Get(ctx, s.Pattern, client.ReadOptions{}); err == nil && !hasStuckItems(got.GetLease()) {
+		return nil, false
+	}
+	sum := &boardpb.NamespaceCounts{}
+	described, _, _ := b.Describe(ctx, client.ReadOptions{})
+	for _, counts := range described.GetCounts() {
+		sum.Blocked += counts.Blocked
+		sum.Cancelled += counts.Cancelled
+	}
+	return sum, true
+}
+
+func hasStuckItems(l *boardpb.Lease) bool { return l.GetDependents() > 0 && l.Status() != done }

@@ -25,8 +25,6 @@ func (a *app) noteChildren(ctx context.Context, b *client.Board, s selection, to
 		parent = s.Pattern
 	}
 	switch {
-	case total.ChildrenUnknown && s.DryRun:
-		a.console.Suggest("note: a dry run does not count children; {waits $key --children} lists them", parent)
 	case total.ChildrenUnknown:
 		a.console.Suggest("note: it is not known whether children are left; {waits $key --children} lists them", parent)
 	case total.ChildrenLeft == 0:

@@ -1,0 +1,137 @@
+package steer
+
+import (
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A treeWalk visits an item and its descendants: the items that its job has posted as children, and theirs. It visits a parent before
+// its children, so an item is cancelled, and can post no more, before its children are listed. The walk can stop anywhere and go on
+// in a later commit. It needs no stack for that, because every child links to its parent.
+type treeWalk struct {
+	x     *state.Txn
+	root  *boardpb.Lease
+	at    *boardpb.Lease
+	stage stage
+	mark  *boardpb.Lease // in the stage ofMarks: the last marked child that the walk has looked at, or nil
+
+	hasTakenOver bool // this commit has linked a child anew, which the index shows only to the next one
+}
+
+// stage is what a walk does next at an item.
+type stage int
+
+const (
+	entering stage = iota // visit it
+	ofMarks               // look for the children that it shares with a job of another tree
+	leaving               // go on to its next sibling, or else to its parent
+)
+
+// treeVisitor is what a walk does with the items that it meets.
+type treeVisitor interface {
+	// enter visits an item, and returns the next stage. With entering, the walk stops and visits the item again in the next commit.
+	enter(l *boardpb.Lease) stage
+	// takesOver decides whether the walk makes an unfinished child of another tree a part of its own, and so visits it later.
+	takesOver(l *boardpb.Lease) bool
+	// goesOn is called after each move, and tells whether this commit has room for another.
+	goesOn() bool
+}
+
+// A cursor names items by their places in the order of posting, because the caller gets it and may have no right to their keys.
+const cursorFormat = "%d.%d.%d.%d"
+
+// cursor is where a walk has stopped. Its zero value is no place.
+type cursor struct {
+	root, at, mark uint64
+	stage          stage
+}
+
+func parseCursor(text string) (c cursor) {
+	if _, err := fmt.Sscanf(text, cursorFormat, &c.root, &c.at, &c.mark, &c.stage); err != nil {
+		return cursor{}
+	}
+	return c
+}
+
+func newTreeWalk(x *state.Txn, root *boardpb.Lease) *treeWalk {
+	return &treeWalk{x: x, root: root, at: root}
+}
+
+// resume moves a new walk to a cursor, unless the item there is gone.
+func (w *treeWalk) resume(c cursor) {
+	at := w.x.ChildAt(c.at)
+	if c.at == w.root.PostedPos {
+		at = w.root
+	}
+	if at != nil && c.root == w.root.PostedPos {
+		w.at, w.stage, w.mark = at, c.stage, w.x.ChildAt(c.mark)
+	}
+}
+
+// run walks on, and returns the cursor at which it has stopped, or "" at the end of the tree.
+func (w *treeWalk) run(v treeVisitor) string {
+	for moved := true; moved; moved = w.move(v) && v.goesOn() {
+		if w.isAtEnd() {
+			return ""
+		}
+	}
+	if w.isAtEnd() {
+		return ""
+	}
+	return fmt.Sprintf(cursorFormat, w.root.PostedPos, w.at.PostedPos, w.mark.GetPostedPos(), w.stage)
+}
+
+func (w *treeWalk) isAtEnd() bool { return w.stage == leaving && w.at.Key == w.root.Key }
+
+// move does the next piece of the walk. It returns false if that has to wait for the next commit.
+func (w *treeWalk) move(v treeVisitor) bool {
+	switch w.stage {
+	case entering:
+		w.stage = v.enter(w.x.Lease(w.at.Key))
+		return w.stage != entering
+	case ofMarks:
+		if marked := w.x.NextMarkedChild(w.at, w.mark); marked != nil {
+			w.mark = marked
+			w.takeOverIfShared(marked, v)
+			return true
+		}
+		if w.hasTakenOver {
+			return false
+		}
+		w.goToChild(w.at, nil)
+	default:
+		parent := w.x.ParentBelowTop(w.at)
+		if parent == nil {
+			parent = w.root
+		}
+		w.goToChild(parent, w.at)
+	}
+	return true
+}
+
+func (w *treeWalk) goToChild(parent, behind *boardpb.Lease) {
+	child := w.x.NextChild(parent, behind)
+	if child.GetKey() == w.root.Key { // only a forged file has links in a circle
+		child = w.x.NextChild(parent, child)
+	}
+	w.at, w.stage, w.mark = child, entering, nil
+	if child == nil {
+		w.at, w.stage = parent, leaving
+	}
+}
+
+// takeOverIfShared deals with a child that a job of another tree has posted too, and later, so that it links to that job.
+func (w *treeWalk) takeOverIfShared(child *boardpb.Lease, v treeVisitor) {
+	if state.IsParent(w.at, child) || hasEnded(child) {
+		return
+	}
+	isRelated := w.x.DescendsFrom(child, w.root) || w.x.DescendsFrom(w.root, child)
+	if !isRelated && v.takesOver(child) {
+		w.hasTakenOver = w.x.LinkChild(w.at, child)
+	}
+}
+
+// hasEnded tells whether a cancel has nothing to do to an item.
+func hasEnded(l *boardpb.Lease) bool { return l.Status() == done || l.Cancelled }
