@@ -13,7 +13,11 @@ import (
 // constant: the operation purge. The results that it removes may be under any key.
 var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
 	usesLevel3: (*boardpb.Purge).GetCancelled, check: checkPurge, recall: recallTally, apply: Purge,
-	reach: func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
+	usesLevel7: func(o *boardpb.Purge) bool { return strings.HasSuffix(o.GetAfter(), atKeyAgain) },
+	reach:      func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
+
+// atKeyAgain follows the key in the answer to a step that has not finished with that key.
+const atKeyAgain = " "
 
 // Purge removes finished items with their results. If the pattern meets no namespace of items but one of owned keys, it removes
 // those keys instead. One call is a step of bounded size: if it stops early, the answer's Key says where the next step goes on
@@ -21,7 +25,15 @@ var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAd
 func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 	pattern, _ := state.ParsePattern(o.Pattern) // checked before
 	p := purger{x: x, dryRun: o.DryRun, tally: &boardpb.Tally{}}
-	walk, consider := x.LeaseKeys, p.considerItem
+	walk, consider := x.LeaseKeys, func(key string) (finished bool) { p.considerItem(key, o); return true }
+	// A done item keeps no other, so only the other purges have to look at keepers.
+	if o.State != done && !state.PurgesKeepChildrenOfPurged(x) {
+		keepers := &keeperSearch{purger: p, op: o, stays: map[string]bool{},
+			selects: func(l *boardpb.Lease) bool { return pattern.Match(l.Key) && p.hasWantedEnding(l, o) }}
+		consider = keepers.consider
+		// The searches are charged last. Otherwise a long chain would use up the budget of each step before it has removed much.
+		defer func() { x.Budget().Spend(budget.Read * keepers.reads) }()
+	}
 	if _, r := leasedSpaces(x.Schema(), pattern); r != nil {
 		if !slices.ContainsFunc(x.Schema().Meets(pattern), isOwned) {
 			return r
@@ -30,7 +42,7 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		if !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator"}
 		}
-		walk, consider = x.EntryKeys, p.considerResult
+		walk, consider = x.EntryKeys, func(key string) (finished bool) { p.considerResult(key, o); return true }
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
 	isFirstRealStep := !o.DryRun && o.After == ""
@@ -41,9 +53,12 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		alsoDone := o.State == done
 		x.EndRun(pattern, x.Wall()-o.OlderThanMs, alsoDone)
 	}
-	perStep := uint64(cmp.Or(x.Budget().StepItems, state.PurgePerStep))
+	from := start(pattern, o.After)
+	if key, again := strings.CutSuffix(o.After, atKeyAgain); again {
+		from = max(pattern.Prefix(), key)
+	}
 	scanned := 0
-	walk(start(pattern, o.After), func(key string) bool {
+	walk(from, func(key string) bool {
 		if !strings.HasPrefix(key, pattern.Prefix()) {
 			return false
 		}
@@ -52,10 +67,13 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		}
 		if pattern.Match(key) {
 			x.Budget().Spend(budget.Read)
-			consider(key, o)
+			if !consider(key) {
+				out.Key = key + atKeyAgain
+				return false
+			}
 		}
 		scanned++
-		if scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= perStep || x.Budget().Spent() {
+		if scanned == state.PurgeScan || p.isFull() {
 			out.Key = key
 		}
 		return out.Key == ""
@@ -105,15 +123,27 @@ func (p purger) oldEnough(wallMs int64, o *boardpb.Purge) bool {
 	return max(0, p.x.Wall()-wallMs) >= o.OlderThanMs
 }
 
+// isFull tells whether the step has removed as much as it may.
+func (p purger) isFull() bool {
+	perStep := uint64(cmp.Or(p.x.Budget().StepItems, state.PurgePerStep))
+	return p.tally.Purged+p.tally.PurgedResults >= perStep || p.x.Budget().Spent()
+}
+
+func (p purger) hasWantedEnding(l *boardpb.Lease, o *boardpb.Purge) bool {
+	return l.State == o.State && l.Cancelled == o.Cancelled && p.oldEnough(l.EndedWallMs, o)
+}
+
+func (p purger) willBeNeeded(l *boardpb.Lease) bool {
+	return l.ExpectedDependents > 0 && backlogUnderWay(p.x)
+}
+
 func (p purger) isNeeded(l *boardpb.Lease) bool {
-	willBeNeeded := l.ExpectedDependents > 0 && backlogUnderWay(p.x)
-	return l.Dependents > 0 || willBeNeeded || p.x.KeptFor(l.Key) != ""
+	return l.Dependents > 0 || p.willBeNeeded(l) || p.x.KeptFor(l.Key) != ""
 }
 
 func (p purger) considerItem(key string, o *boardpb.Purge) {
 	switch l := p.x.Lease(key); {
-	// The purge does not select this item.
-	case l.State != o.State || l.Cancelled != o.Cancelled || !p.oldEnough(l.EndedWallMs, o):
+	case !p.hasWantedEnding(l, o):
 	case p.isNeeded(l):
 		p.tally.Needed++
 	default:
@@ -241,7 +271,7 @@ func checkPurge(o *boardpb.Purge) *boardpb.Result {
 	case o.OlderThanMs < 0:
 		return bad("older_than_ms", "%d ms; give 0 or more", o.OlderThanMs)
 	case o.After != "":
-		return checkAfter(state.CheckKey(o.After))
+		return checkAfter(state.CheckKey(strings.TrimSuffix(o.After, atKeyAgain)))
 	}
 	return nil
 }

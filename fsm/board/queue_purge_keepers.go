@@ -1,0 +1,91 @@
+package board
+
+import (
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// A job keeps its children from being purged, and an unfinished item keeps those that it needs. But a purge of parked or cancelled
+// items may select such a keeper too. The item that it keeps then goes with it, whatever the order of their keys. The keepers are
+// removed first, so a purge that stops halfway leaves no item without its children or prerequisites.
+
+// keeperSearch finds out which of the items that a purge selects have to stay. It lasts for one step.
+type keeperSearch struct {
+	purger
+	op      *boardpb.Purge
+	selects func(*boardpb.Lease) bool
+	stays   map[string]bool // the answers so far
+	reads   int
+
+	// The items that the current search has found free to go, each behind its keepers.
+	free []string
+}
+
+// mustStay tells whether a chain of keepers leads from an item to one that the purge does not take. If not, s.free lists that item
+// and those of its keepers that no earlier search has listed.
+func (s *keeperSearch) mustStay(l *boardpb.Lease) bool {
+	s.free = nil
+	if !s.search(l) {
+		return false
+	}
+	// Keepers can form a circle, so an item may have seemed free only because the answer for its keeper was still open.
+	for _, key := range s.free {
+		delete(s.stays, key)
+	}
+	return true
+}
+
+func (s *keeperSearch) search(l *boardpb.Lease) (stays bool) {
+	s.reads++
+	if known, isKnown := s.stays[l.Key]; isKnown {
+		return known
+	}
+	s.stays[l.Key] = false
+	stays = !s.selects(l) || s.willBeNeeded(l)
+	if !stays {
+		s.x.Keepers(l, func(keeper *boardpb.Lease) bool {
+			stays = keeper != nil && s.search(keeper)
+			return !stays
+		})
+	}
+	s.stays[l.Key] = stays
+	if !stays {
+		s.free = append(s.free, l.Key)
+	}
+	return stays
+}
+
+// consider removes an item behind its keepers, or counts it as needed. It returns false if the step has no room for all of them.
+func (s *keeperSearch) consider(key string) (finished bool) {
+	l := s.x.Lease(key)
+	switch {
+	case l == nil || !s.selects(l): // nil if it has gone as the keeper of an earlier key
+		return true
+	case s.mustStay(l):
+		s.tally.Needed++
+		return true
+	case s.dryRun: // each keeper is counted at its own key
+		s.free = []string{key}
+	}
+	for i, next := range s.free {
+		l := s.x.Lease(next)
+		if i > 0 && s.isFull() || !s.dryRun && s.awaitsFollowUp(l) {
+			return false
+		}
+		s.x.Budget().Spend(2 * budget.Change)
+		s.removeItem(l, s.op.KeepResults)
+	}
+	return true
+}
+
+// awaitsFollowUp tells whether this step has removed a keeper of an item, and left it to a follow-up to release the item.
+func (s *keeperSearch) awaitsFollowUp(l *boardpb.Lease) (awaits bool) {
+	if !s.x.LeavesFollowUps() {
+		return false
+	}
+	s.x.Keepers(l, func(*boardpb.Lease) bool {
+		awaits = true
+		return false
+	})
+	return awaits || l.Dependents > 0
+}
