@@ -20,7 +20,7 @@ func (x *Txn) Keepers(l *boardpb.Lease, each func(keeper *boardpb.Lease) bool) {
 		})
 	}
 	ofRecord := func(id string) bool {
-		if a, _ := lookup(x, awaitedTable, id); a != nil && !a.Retired {
+		if a, _ := lookup(x, awaitedTable, id); a != nil {
 			job, _, _ := strings.Cut(id, "\x00")
 			more = each(x.Lease(job))
 		}
@@ -30,7 +30,9 @@ func (x *Txn) Keepers(l *boardpb.Lease, each func(keeper *boardpb.Lease) bool) {
 		eachPair(&x.b.suspend.pins.pairs, l.Key+"@", func(_, id string) bool { return ofRecord(id) })
 	}
 	if more && (isDone(l) || l.ChildOf != 0) {
-		eachPair(&x.b.suspend.waits.pairs, l.Key+"\x00", func(_, wait string) bool { return ofRecord(wait + "\x00" + l.Key) })
+		eachPair(&x.b.suspend.waits.pairs, l.Key+"\x00", func(_, wait string) bool {
+			return !strings.HasPrefix(wait, retiredPrefix) && ofRecord(wait+"\x00"+l.Key) // the retired records come last
+		})
 	}
 }
 
