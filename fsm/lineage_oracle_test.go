@@ -138,9 +138,8 @@ func (o *lineageOracle) observe(byRetention bool) {
 		if b.Lease(it.key).GetPosted() {
 			continue
 		}
-		isMoot := it.lease.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE || b.AtLevel(state.Level7) && it.cause != nil && it.cause.outdated
 		_, hadStep := o.stepsDone[path.Dir(it.key)+"/*"]
-		if delete(o.items, it.key); it.is("done") && !isMoot && (hadStep || b.Key(it.key) == nil) { // what was deleted before the first step never was an input
+		if delete(o.items, it.key); it.is("done") && (hadStep || b.Key(it.key) == nil) { // what was deleted before the first step never was an input
 			it.attempt.removedAt, o.removed = o.clock, append(o.removed, it.attempt)
 			o.checkRemoval(it, byRetention)
 		}
@@ -182,7 +181,15 @@ func (o *lineageOracle) isOfRun(step *tracedItem, f *fact) bool {
 	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < step.postedAt && f.doneAt < earlier.begunAt })
 }
 
+// mayBeMoot tells whether a trigger has posted an item for a record that was withdrawn, so that it may be nobody's input.
+func (o *lineageOracle) mayBeMoot(it *tracedItem) bool {
+	return it.lease.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE || o.board().AtLevel(state.Level7) && it.cause != nil && it.cause.outdated
+}
+
 func (o *lineageOracle) checkRemoval(it *tracedItem, byRetention bool) {
+	if o.mayBeMoot(it) {
+		return
+	}
 	for _, step := range o.itemsOf("claims/report/*") {
 		if step.lease.Pending() && inStage(step.lease.After[0], it.key) && o.isOfRun(step, it.attempt) {
 			o.want(!byRetention || o.crowded || !it.attempt.hasFile, sparesFiles, "%s went while %s waits", it.key, step.key)
@@ -220,7 +227,7 @@ func (o *lineageOracle) checkGrant(got *boardpb.Result) {
 	var ofRun, ever uint64
 	for _, f := range o.removed {
 		if inStage(stage, f.item.key) {
-			if ever++; o.isOfRun(it, f) {
+			if ever++; o.isOfRun(it, f) && !o.mayBeMoot(f.item) {
 				ofRun++
 			}
 		}

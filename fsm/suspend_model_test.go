@@ -75,7 +75,7 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w.clock.queueRig = w.queueRig
 	w.paced(w.fsm)
 	for step := range 1000 {
-		if step%100 == 99 || w.board().Unsettled() && step%15 == 0 {
+		if step%100 == 99 || w.board().Unsettled() && (step%15 == 0 || w.hasNewKindOfFollowUp()) {
 			w.copyBoard()
 		}
 		if step%400 == 150 {
@@ -90,6 +90,14 @@ func (w *waitWalk) paced(f *FSM) *FSM {
 		return inSmallSteps(f)
 	}
 	return f
+}
+
+func (w *waitWalk) hasNewKindOfFollowUp() (isNew bool) {
+	_ = w.board().Export(func(r *boardpb.SnapshotRecord) error {
+		isNew = isNew || w.seen[r.GetFollowUp().GetKind().String()] == 0
+		return nil
+	})
+	return isNew
 }
 
 // copyBoard checks a snapshot and a fork.

@@ -68,7 +68,7 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 			job.mayGoBack = true
 			continue
 		}
-		w.followRewind(key, job)
+		w.followRewind(before, key, job)
 		for _, child := range job.children {
 			if items[child] == nil {
 				w.t.Fatalf("the child %s of %s was removed", child, key)
@@ -87,17 +87,17 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 }
 
 // followRewind lets a job forget waits and children, but only if one of its answers is withdrawn.
-func (w *waitWalk) followRewind(key string, job *modelJob) {
+func (w *waitWalk) followRewind(before *state.Board, key string, job *modelJob) {
 	b := w.board()
-	for name, m := range job.waits {
-		if stored := b.JobWait(key, name); stored != nil && m.isRead && stored.AnsweredGeneration == 0 {
+	for name := range job.waits {
+		if stored := b.JobWait(key, name); stored != nil && stored.AnsweredGeneration == 0 && before.JobWait(key, name).GetAnsweredGeneration() > 0 {
 			job.mayGoBack = true
 		}
 	}
-	before := len(job.waits) + len(job.children)
+	had := len(job.waits) + len(job.children)
 	maps.DeleteFunc(job.waits, func(name string, _ *modelWait) bool { return b.JobWait(key, name) == nil })
 	job.children = slices.DeleteFunc(job.children, func(child string) bool { return b.Awaited(key, "", child) == nil })
-	if len(job.waits)+len(job.children) < before {
+	if len(job.waits)+len(job.children) < had {
 		if w.seen["forgot"]++; !job.mayGoBack {
 			w.t.Fatalf("%s has forgotten a wait or a child", key)
 		}

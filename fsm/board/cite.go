@@ -55,7 +55,9 @@ func resolveCites(x *state.Txn, cites []string) ([]string, *boardpb.Result) {
 		if ref.Number == 0 && live {
 			ref.Number = newest
 		}
-		if (ref.Number == 0 || ref.Number > newest || ref.Kind == state.RefKey && !x.Before(ref.Key).Was(ref.Number)) && !isRemovedSource(x, &ref) {
+		inRange := ref.Number > 0 && ref.Number <= newest && !x.IsSkipped(ref)
+		was := inRange && (ref.Kind != state.RefKey || x.Before(ref.Key).Was(ref.Number))
+		if !was && !isRemovedSource(x, &ref) {
 			return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: fmt.Sprintf("cites/%d", i), Key: ref.String(), Version: newest}
 		}
 		out[i] = ref.String()

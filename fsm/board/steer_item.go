@@ -32,7 +32,11 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	ev := x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Generation = boardpb.Kind_KIND_CANCEL, leaseSurface, l.Key, l.Generation
 	ev.Cause, ev.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, reason
-	why := Because("cancelled by "+Caller(x), reason)
+	by := "the board"
+	if x.Command() != nil {
+		by = Caller(x)
+	}
+	why := Because("cancelled by "+by, reason)
 	if l.State == held {
 		ev.Holder, ev.To = l.Owner, l.Owner
 		if !planted.Bug("M47") { // tests can plant this bug, in which the holder keeps its lease

@@ -185,6 +185,8 @@ func (x *Txn) AdvanceFollowUps() {
 		x.advanceRewind(first)
 	case retireLeft:
 		x.advanceRetiring(first)
+	case handUpLeft:
+		x.handUp(first)
 	case startLeft:
 		x.advanceStart(first)
 	default:
@@ -331,7 +333,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= startLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= handUpLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists

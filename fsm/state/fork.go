@@ -33,7 +33,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	then.Files()
 	messageTable.walk(then, func(p *boardpb.Posted) bool { then.NeedText(p); return true })
 	execution := then.Execution()
-	if lack = then.Lack(); lack > 0 {
+	if lack = s.lackOfFork(then); lack > 0 {
 		return lack
 	}
 	b := newBoard(s, name)

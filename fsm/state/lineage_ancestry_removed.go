@@ -129,7 +129,9 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 		p, _ := ParsePattern(source.Name)
 		isOfSource := ref.Kind == RefKey && p.Match(ref.Key)
 		// The key is gone, but this version can have existed, because removing a key raises versionFloor past the key's versions.
-		if isOfSource && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
+		// A later key of that name has skipped the version for the same reason.
+		isGone := x.Key(ref.Key) == nil || x.IsSkipped(ref)
+		if isOfSource && isGone && ref.Number < x.head.versionFloor {
 			return true
 		}
 	}

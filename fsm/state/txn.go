@@ -177,7 +177,7 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	e.Version = x.NextVersion(e.Key)
 	e.Rev, e.TMs, e.WallMs = x.Rev(), x.T(), x.Wall()
 	e.ActingFor, e.Execution = x.actingBy(), x.head.execution
-	e.Author, e.Loop = x.author()
+	e.Author, e.Loop = x.authorOfEntry()
 	k := x.Key(e.Key)
 	e.First = k == nil
 	wasLive := k.Live()
