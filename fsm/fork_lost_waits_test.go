@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // sleepOnce lets the running job of claims/p sleep, and claims it again. It returns the rev at which the job slept.
 func (r *queueRig) sleepOnce() (rev uint64) {
-	r.must(`op wait_for {%s name: "rest" sleep_ms: 10}`, r.leaseOfParent())
+	r.must(`op wait_for {%s name: "rest" sleep: true timeout_ms: 10}`, r.leaseOfParent())
 	rev = r.board().Rev()
 	r.tickAfter(20)
 	r.must("claim claims/p")
@@ -44,4 +45,25 @@ func TestAForkIsRefusedWhileAJobWouldLackItsWait(t *testing.T) {
 			r.must("board.fork default before at=%d", before)
 		})
 	}
+}
+
+func TestAForkIsNotRefusedForAWaitThatADoneJobKeeps(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must("enqueue claims/p 1")
+	r.must("enqueue claims/c1 1")
+	r.wantWait(`items: "claims/c1"`, "suspended")
+	waited := r.board().Rev()
+	r.finishItem("claims/c1")
+	r.wantWait(`items: "claims/c1"`, "c1:done7")
+	r.finishItem("claims/p")
+	r.must("board.fork default copy at=%d", waited)
+}
+
+func TestAForkOfLevel6ReplaysWithoutTheLostWait(t *testing.T) {
+	r := newRoomyQueueAt(t, state.Level6)
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	slept := r.sleepOnce()
+	r.must("complete claims/p gen=2 result=7")
+	r.must("board.fork default copy at=%d", slept)
 }

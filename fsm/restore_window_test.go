@@ -2,7 +2,11 @@
 
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"raftboard/fsm/state"
+)
 
 func TestAWindowGoesOnInAClusterThatIsYoungerThanIt(t *testing.T) {
 	for _, limit := range []string{`rate {count: 1 per_ms: 60000}`, `budgets {name: "usd" limit: 1 per_ms: 60000}`} {
@@ -24,5 +28,19 @@ func TestAWindowGoesOnInAClusterThatIsYoungerThanIt(t *testing.T) {
 			}
 			saved = r.fsm.View()
 		}
+	}
+}
+
+func TestAWindowOfLevel6ReplaysAsBeginningWithTheCluster(t *testing.T) {
+	from := newRoomyQueueAt(t, state.Level6)
+	from.must(`op queue_set {pattern: "claims/*" rate {count: 1 per_ms: 60000}}`)
+	from.must("enqueue claims/a 1")
+	from.must("claim claims/a")
+	r := equalCluster(t, from.fsm.View(), state.Level6, 0, 20_000)
+	if err := r.restoreFrom(from.fsm.View(), 256<<10, nil); err != nil {
+		t.Fatal(err)
+	}
+	if until := r.board().HoldOn("claims/a").Until; until != 60_000 {
+		t.Errorf("the window ends at %d", until)
 	}
 }

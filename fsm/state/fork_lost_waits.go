@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // Steps and waits have no history, so a fork of the past gets only those that the source still has. Without them a job would pay
@@ -45,13 +46,13 @@ func (s *State) LostWait(b *Board, rev uint64) (key string, whole uint64) {
 func (b *Board) lostSpans(states []*boardpb.Lease) (spans []lostSpan) {
 	var isLost bool
 	for i, l := range states[:len(states)-1] {
-		switch {
+		switch name, generation := leaseinfo.LastWait(l); {
 		case isDone(l) || !l.Posted:
 			isLost = false
-		case l.Wait != "":
+		case name != "":
 			// A wait of a later attempt may have taken the name.
-			w, found := jobWaitTable.in(b.published).get(jobWaitID(l.Key, l.Wait), b.at)
-			isLost = !found || w.Generation > l.Generation
+			w, found := jobWaitTable.in(b.published).get(jobWaitID(l.Key, name), b.at)
+			isLost = !found || w.Generation > generation
 		}
 		if isLost {
 			spans = append(spans, lostSpan{l.Key, l.Rev, states[i+1].Rev})

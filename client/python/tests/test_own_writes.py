@@ -13,6 +13,8 @@ def test_a_view_hides_the_own_findings_of_a_job_also_after_a_wait(board):
         early = lease.step("look", seen)
         if lease.key == "claims/a":
             lease.wait_for("other", "claims/b")
+        else:
+            lease.sleep("rest", 0.05)
         return [early, seen()]
 
     board.post("claims/a", 1)

@@ -32,12 +32,13 @@ func attemptsBeforeWaits(states []*boardpb.Lease) (spans []attemptSpan) {
 	var generation uint64
 	for _, l := range states {
 		isHeld := l.State == boardpb.LeaseState_LEASE_STATE_HELD
+		wait, waited := leaseinfo.LastWait(l)
 		switch {
 		case !l.Posted || l.State == boardpb.LeaseState_LEASE_STATE_DONE:
 			spans = nil
 		case isHeld && l.Generation != generation:
 			running, generation = attemptSpan{loop: l.Loop, from: l.Rev}, l.Generation
-		case l.Wait != "" && running.loop != "":
+		case wait != "" && waited == generation && running.loop != "":
 			spans = append(spans, attemptSpan{running.loop, running.from, l.Rev})
 		}
 		if !isHeld {
