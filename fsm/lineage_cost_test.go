@@ -11,6 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // claimAll returns the completions of the items, which it has claimed.
@@ -72,6 +73,41 @@ func BenchmarkLineage(b *testing.B) {
 	one := func(r *queueRig, line string) (*queueRig, []*boardpb.Command) {
 		return r, []*boardpb.Command{r.command("%s", line)}
 	}
+	dependents := func(n int, line string) func(*testing.B) (*queueRig, []*boardpb.Command) {
+		return func(b *testing.B) (*queueRig, []*boardpb.Command) {
+			r := pipelineAt(b, MaxLevel, 0, roomy)
+			r.finishAll(r.postMany(1, &boardpb.Item{Key: "claims/setup-%d"}))
+			r.finishAll(r.postMany(n, &boardpb.Item{Key: "claims/job/%d", Needs: []string{"claims/setup-0"}}))
+			return one(r, line)
+		}
+	}
+	// sumOf returns a done sum of n parts. It comes after them, or is a job that has waited for them.
+	sumOf := func(b *testing.B, n int, waits bool) *queueRig {
+		r := pipelineAt(b, MaxLevel, 0, roomy)
+		r.finishAll(r.postMany(n, &boardpb.Item{Key: "claims/part/%d"}))
+		if waits {
+			r.must("enqueue claims/p 1")
+			for over := false; !over; r.settle() {
+				r.must("claim claims/p")
+				over = r.must(`op wait_for {%s name: "w" items: "claims/part/*"}`, r.leaseOfParent()).Field == leaseinfo.FieldOver
+			}
+		} else {
+			r.postStep("claims/p", "claims/part/*")
+		}
+		return r
+	}
+	onePart := func(n int, waits bool, lines ...string) func(*testing.B) (*queueRig, []*boardpb.Command) {
+		return func(b *testing.B) (*queueRig, []*boardpb.Command) {
+			r := sumOf(b, n, waits)
+			r.finishItem("claims/p")
+			r.settle()
+			for _, line := range lines[:len(lines)-1] {
+				r.outside("%s", line)
+			}
+			return one(r, lines[len(lines)-1])
+		}
+	}
+	const sendBack = "reopen claims/part/7"
 	for _, bench := range []struct {
 		name    string
 		prepare func(*testing.B) (*queueRig, []*boardpb.Command)
@@ -97,12 +133,18 @@ func BenchmarkLineage(b *testing.B) {
 			r.must(`op trigger_add {name: "grade" on: "claims/ask/*" post: "claims/grade/" event: TRIGGER_EVENT_DONE}`)
 			return r, r.claimAll([]string{"claims/ask/1"})
 		}},
-		{"outdated dependents", func(b *testing.B) (*queueRig, []*boardpb.Command) {
-			r := pipelineAt(b, MaxLevel, 0, roomy)
-			r.finishAll(r.postMany(1, &boardpb.Item{Key: "claims/setup-%d"}))
-			r.finishAll(r.postMany(many, &boardpb.Item{Key: "claims/job/%d", Needs: []string{"claims/setup-0"}}))
-			return one(r, "reopen claims/setup-0")
+		{"10000 outdated dependents", dependents(many/10, "reopen claims/setup-0")},
+		{"100000 outdated dependents", dependents(many, "reopen claims/setup-0")},
+		{"100000 dependents of an invalidated result", dependents(many, "invalidate claims/setup-0")},
+		{"a sum of 10000 outdated", onePart(many/10, false, sendBack)},
+		{"a sum of 100000 outdated", onePart(many, false, sendBack)},
+		{"a sum of 100000 redone", onePart(many, false, sendBack, redoParent)},
+		{"a parent of 100000 done", func(b *testing.B) (*queueRig, []*boardpb.Command) {
+			r := sumOf(b, many, true)
+			return one(r, fmt.Sprintf(`op complete {%s result: "1"}`, r.leaseOfParent()))
 		}},
+		{"a parent of 100000 outdated", onePart(many, true, sendBack)},
+		{"a parent of 100000 redone", onePart(many, true, sendBack, redoParent)},
 		{"128 results that each rest on 1000", sums(MaxLevel, false)},
 		{"the same at level 4", sums(state.Level4, false)},
 		{"128 claims that each need 1000", sums(MaxLevel, true)},

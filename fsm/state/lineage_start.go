@@ -269,3 +269,11 @@ func (x *Txn) withInvalidationOfFork(l *boardpb.Lease) *boardpb.Lease {
 	}
 	return l
 }
+
+// OutdatedKeys is ItemKeys for the items that wait to be redone or accepted, and may visit others too.
+func (x *Txn) OutdatedKeys(from string, each func(key string, status boardpb.ItemStatus) bool) {
+	x.b.lineage.outdated.pairs.Ascend(from, func(pair string) bool {
+		key, _, _ := strings.Cut(pair, "\x00")
+		return each(key, x.b.packedLease(key).status())
+	})
+}

@@ -221,7 +221,11 @@ func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
 		} else if d.from != "" || !r.entered[entry] { // the search of this pattern goes on, or begins
 			r.entered[entry] = true
 			p, _ := state.ParsePattern(entry)
-			r.x.ItemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
+			itemKeys := r.x.ItemKeys
+			if r.redoes {
+				itemKeys = r.x.OutdatedKeys
+			}
+			itemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
 				r.descended++
 				if statusFits := r.redoes || slices.Contains(r.statuses, status); statusFits && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
 					consider(key)
