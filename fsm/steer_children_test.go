@@ -309,8 +309,8 @@ func BenchmarkCancelTree(b *testing.B) {
 		{"50000 children of one job", jobTree{items: 50_000, fanOut: 50_000, timed: cancelTree}},
 		{"chain of 10000", jobTree{items: 10_000, fanOut: 1, timed: cancelTree}},
 		{"chain of 10000 by pattern", jobTree{items: 10_000, fanOut: 1, timed: cancelAllTrees}},
-		{"one key beside 5000 waiting", jobTree{items: 10_000, fanOut: 2, timed: cancelOneKey}},
-		{"one key beside 50000 waiting", jobTree{items: 100_000, fanOut: 2, timed: cancelOneKey}},
+		{"one key in a tree of 5000", jobTree{items: 5000, fanOut: 10, timed: cancelOneKey}},
+		{"one key in a tree of 50000", jobTree{items: 50_000, fanOut: 10, timed: cancelOneKey}},
 		{"first step of purging a chain of 10000", jobTree{items: 10_000, fanOut: 1, before: cancelTree, timed: "op purge {" + ofCancelled + "}"}},
 	} {
 		b.Run(bench.name, func(b *testing.B) {

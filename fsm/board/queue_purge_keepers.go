@@ -21,38 +21,68 @@ type keeperSearch struct {
 	free []string
 }
 
+// openItem is an item on the path of a search, with the keepers that the search has yet to look at.
+type openItem struct {
+	key     string
+	keepers []*boardpb.Lease
+}
+
 // mustStay tells whether a chain of keepers leads from an item to one that the purge does not take. If not, s.free lists that item
-// and those of its keepers that no earlier search has listed.
+// and those of its keepers that no earlier search has listed. It does not recurse, because a chain can be very long.
 func (s *keeperSearch) mustStay(l *boardpb.Lease) bool {
 	s.free = nil
-	if !s.search(l) {
-		return false
+	if s.staysAnyway(l) {
+		return true
+	}
+	path := []openItem{{keepers: []*boardpb.Lease{l}}}
+	for len(path) > 1 || len(path[0].keepers) > 0 {
+		top := &path[len(path)-1]
+		if len(top.keepers) == 0 {
+			s.free = append(s.free, top.key)
+			path = path[:len(path)-1]
+			continue
+		}
+		next := top.keepers[0]
+		top.keepers = top.keepers[1:]
+		if _, isKnown := s.stays[next.Key]; isKnown {
+			continue
+		}
+		s.stays[next.Key] = false
+		keepers, oneStays := s.keepersOf(next)
+		path = append(path, openItem{next.Key, keepers})
+		if oneStays {
+			s.keepPath(path[1:])
+			return true
+		}
+	}
+	return false
+}
+
+// staysAnyway tells whether an item is known to stay, without a look at its keepers.
+func (s *keeperSearch) staysAnyway(l *boardpb.Lease) bool {
+	return s.stays[l.Key] || !s.selects(l) || s.willBeNeeded(l)
+}
+
+func (s *keeperSearch) keepersOf(l *boardpb.Lease) (keepers []*boardpb.Lease, oneStays bool) {
+	s.x.Keepers(l, func(keeper *boardpb.Lease) bool {
+		s.reads++
+		if keeper != nil {
+			keepers = append(keepers, keeper)
+			oneStays = s.staysAnyway(keeper)
+		}
+		return !oneStays
+	})
+	return keepers, oneStays
+}
+
+func (s *keeperSearch) keepPath(path []openItem) {
+	for _, item := range path {
+		s.stays[item.key] = true
 	}
 	// Keepers can form a circle, so an item may have seemed free only because the answer for its keeper was still open.
 	for _, key := range s.free {
 		delete(s.stays, key)
 	}
-	return true
-}
-
-func (s *keeperSearch) search(l *boardpb.Lease) (stays bool) {
-	s.reads++
-	if known, isKnown := s.stays[l.Key]; isKnown {
-		return known
-	}
-	s.stays[l.Key] = false
-	stays = !s.selects(l) || s.willBeNeeded(l)
-	if !stays {
-		s.x.Keepers(l, func(keeper *boardpb.Lease) bool {
-			stays = keeper != nil && s.search(keeper)
-			return !stays
-		})
-	}
-	s.stays[l.Key] = stays
-	if !stays {
-		s.free = append(s.free, l.Key)
-	}
-	return stays
 }
 
 // consider removes an item behind its keepers, or counts it as needed. It returns false if the step has no room for all of them.

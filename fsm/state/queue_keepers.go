@@ -19,9 +19,14 @@ func (x *Txn) Keepers(l *boardpb.Lease, each func(keeper *boardpb.Lease) bool) {
 			return more
 		})
 	}
+	lastJob := "" // a job often has two records of an item, which follow each other
 	ofRecord := func(id string) bool {
+		job, _, _ := strings.Cut(id, "\x00")
+		if job == lastJob {
+			return true
+		}
 		if a, _ := lookup(x, awaitedTable, id); a != nil {
-			job, _, _ := strings.Cut(id, "\x00")
+			lastJob = job
 			more = each(x.Lease(job))
 		}
 		return more
