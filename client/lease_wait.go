@@ -26,9 +26,13 @@ var (
 // WaitOptions are the options of WaitFor.
 type WaitOptions struct {
 	// Timeout counts from the first call in any attempt. 0 is none, and below 0 the time is up at once.
+	// With a timeout, a key that is no item yet is awaited too, such as that of a signal (see [Board.Signal]).
 	Timeout time.Duration
-	// Partial goes on without the items that are parked, cancelled, missing or late. Waited.Failed lists them.
+	// Partial goes on without the items that are parked, cancelled, invalidated, missing or late. Waited.Failed lists them.
 	Partial bool
+	// Any ends the wait at the first result. Waited then has that item alone, in every later attempt too.
+	// Such a wait fails only if no item has a result.
+	Any bool
 }
 
 // WaitFor returns the results of other items, given as keys or patterns. If some have not ended, it gives this item back without
@@ -64,7 +68,7 @@ func (l *Loop) Sleep(ctx context.Context, lease *boardpb.LeaseRef, name string, 
 type jobWait struct{ jobStep }
 
 func (w jobWait) forItems(ctx context.Context, items []string, opts WaitOptions) (got *Waited, err error) {
-	op := &boardpb.WaitFor{Items: slices.Compact(slices.Sorted(slices.Values(items))), Partial: opts.Partial}
+	op := &boardpb.WaitFor{Items: slices.Compact(slices.Sorted(slices.Values(items))), Partial: opts.Partial, Any: opts.Any}
 	if opts.Timeout != 0 {
 		op.TimeoutMs = new(wholeMillis(max(opts.Timeout, 0)))
 	}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/network/inprocess"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 )
@@ -26,6 +29,27 @@ func (b *Board) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Resu
 	op = proto.CloneOf(op)
 	op.Fence, op.Step = parent.Lease, cmp.Or(op.Step, parent.Step(ctx))
 	return loop.Enqueue(ctx, op)
+}
+
+// longestTurnInNode bounds enqueueInTurn inside a node, whose caller has a timeout of its own, and asks again.
+const longestTurnInNode = 4 * time.Second
+
+// enqueueInTurn sends a post. It repeats that of a new child while the board gives the other branches of the job time to repeat their
+// earlier posts. The board ends that by taking the child, or by refusing it for good.
+func (w writes) enqueueInTurn(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
+	began := time.Now()
+	for try := 0; ; try++ {
+		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
+		isEarly := err != nil && resultOf(err).GetField() == leaseinfo.FieldCatchingUp
+		if !isEarly || w.c.node != nil && time.Since(began) > longestTurnInNode {
+			return res, err
+		}
+		if err := w.c.rest(ctx, backoff(try, 20*time.Millisecond, time.Second)); err != nil {
+			return nil, fmt.Errorf("nothing was posted: %w", err)
+		}
+		// The board may remember the refusal under the caller's idempotency key. A child needs none, because a repeat finds its mark.
+		ctx = WithIdempotencyKey(inprocess.Patient(ctx), "")
+	}
 }
 
 // findParent returns the job that posts children, and the loop that holds its lease.

@@ -105,11 +105,17 @@ func refusePostTo(field, message, hint string) error {
 	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: message, Hint: hint}}
 }
 
-// namedPost is a post whose items get generated names.
+func refuseQueue(to string) error {
+	return refusePostTo("to", fmt.Sprintf("%.256q is not the name of a queue", to),
+		"give what its keys have before the last slash, such as emails or claims/emails")
+}
+
+// namedPost is a post whose items get generated names, or to which its job has given a name.
 type namedPost struct {
 	b     *Board
 	queue string
 	first itemname.Name // of the first item; the others follow from it
+	keys  []string      // instead of those two, if the job has given the post a name
 
 	child         bool
 	enclosingStep string // the job's step inside which the children are posted, or ""
@@ -123,8 +129,7 @@ type namedPost struct {
 func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {
 	queue, ok := itemname.Queue(to)
 	if !ok {
-		return nil, refusePostTo("to", fmt.Sprintf("%.256q is not the name of a queue", to),
-			"give what its keys have before the last slash, such as emails or claims/emails")
+		return nil, refuseQueue(to)
 	}
 	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count), child: opts.Child}
 	if err := post.joinJob(ctx, digest); err != nil && !post.leaveDoneJob(ctx, err) {
@@ -133,7 +138,12 @@ func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostTo
 	return post, nil
 }
 
-func (p *namedPost) key(index int) string { return p.first.Keys(p.queue)(index) }
+func (p *namedPost) key(index int) string {
+	if p.keys != nil {
+		return p.keys[index]
+	}
+	return p.first.Keys(p.queue)(index)
+}
 
 // nameInDoubt adds the first key to the error of a post whose outcome is unknown, so that the caller can look for it.
 // It adds none under an idempotency key, because an earlier call may have posted the items under other keys.

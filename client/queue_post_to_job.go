@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
@@ -20,8 +21,9 @@ import (
 // postRecord is the value of a post's step. It is stored before the post, so that a crash cannot lose the name,
 // and again afterwards, so that an item which was done and removed is not taken for one that never arrived.
 type postRecord struct {
-	First  string `json:"first"`
-	Posted bool   `json:"posted"`
+	First  string   `json:"first,omitempty"`
+	Posted bool     `json:"posted"`
+	Keys   []string `json:"keys,omitempty"` // instead of those two, in the record of a post with a name
 }
 
 // batchKey marks the context of a job that has several items.
@@ -36,7 +38,8 @@ func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
-		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call, Step: item.lease.posts.StepOfChildren}, item.lease.loop, nil
+		counter := &item.lease.posts
+		return &posts.Job{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}, item.lease.loop, nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")
@@ -144,16 +147,23 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 	var record postRecord
 	err = json.Unmarshal(stored.Steps[0].GetStep().GetValue(), &record)
 	first, ok := itemname.Parse(record.First)
+	if p.keys != nil {
+		ok = len(record.Keys) > 0 && !slices.Contains(record.Keys, "")
+	}
 	if err != nil || !ok {
 		return false, refusePostTo("lease", fmt.Sprintf("the step %s of %s is not the record of a post", p.step, p.lease.Key),
 			"give your own steps other names")
 	}
-	p.first, p.posted = first, record.Posted
+	p.first, p.posted, p.keys = first, record.Posted, record.Keys
 	return true, nil
 }
 
 func (p *namedPost) store(ctx context.Context) error {
-	value, _ := json.Marshal(postRecord{First: p.first.String(), Posted: p.posted}) // a string and a bool cannot fail
+	record := postRecord{Keys: p.keys}
+	if p.keys == nil {
+		record = postRecord{First: p.first.String(), Posted: p.posted}
+	}
+	value, _ := json.Marshal(record) // strings and a bool cannot fail
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}
 	_, err := p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
 	return err

@@ -23,6 +23,9 @@ type Item[T any] struct {
 	Priority *uint32  // from 0, which goes first, to 9; nil is 5
 	Delay    time.Duration
 	For      string // the only name that can claim or answer it
+
+	// AcceptGaps lets it run even if inputs were removed or invalidated, instead of being parked. Its result is marked incomplete.
+	AcceptGaps bool
 }
 
 // Post puts one item into the queue, as [PostAll] does.
@@ -58,17 +61,25 @@ func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 }
 
 func postAll[T any](ctx context.Context, b *Board, items []Item[T], opts client.PostAllOptions) error {
+	list, err := encodeItems(items)
+	if err != nil {
+		return err
+	}
+	_, err = b.board.PostAll(ctx, list, opts)
+	return b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
+}
+
+func encodeItems[T any](items []Item[T]) ([]*boardpb.Item, error) {
 	list := make([]*boardpb.Item, len(items))
 	for i, item := range items {
 		value, err := encodeValue("the input of "+item.Key, item.Input)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds(),
-			Assignee: item.For}
+			Assignee: item.For, AcceptGaps: item.AcceptGaps}
 	}
-	_, err := b.board.PostAll(ctx, list, opts)
-	return b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
+	return list, nil
 }
 
 // Result is what a done item has made.

@@ -12,7 +12,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// WaitOptions give a wait a timeout, or let it go on with partial results.
+// WaitOptions give a wait a timeout, let it go on with partial results, or end it at the first result.
 type WaitOptions = client.WaitOptions
 
 // Waited is what a wait came to.
@@ -82,6 +82,27 @@ func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys [
 		keys = append(keys, item.Key)
 	}
 	return keys, nil
+}
+
+// PostNamed is [PostChild] for one or more children with a name. As with a [Step], the first post of that name stands: a later run
+// gets the same keys, whatever it passes. If queue is "", the items have their own keys. [client.Board.PostNamed] has the details.
+func PostNamed[T any](ctx context.Context, b *Board, name, queue string, items ...Item[T]) (keys []string, err error) {
+	list, err := encodeItems(items)
+	if err != nil {
+		return nil, err
+	}
+	keys, _, err = b.board.PostNamed(ctx, name, queue, list)
+	return keys, b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
+}
+
+// Signal posts an item that is done at once, for a job that waits for its key with a timeout. See [client.Board.Signal].
+func Signal[T any](ctx context.Context, b *Board, key string, value T) error {
+	text, err := encodeValue("the signal "+key, value)
+	if err != nil {
+		return err
+	}
+	_, err = b.board.Signal(ctx, key, text)
+	return b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
 }
 
 // Answer completes an item that was posted for the caller. It logs a warning if no job is going to use the answer.

@@ -26,7 +26,7 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 		return has == wants
 	}
 	input := inputOf(x, l)
-	if input == nil || !isInput(input, item.Value, item.Attachments) {
+	if input == nil || isSignal(x, l) || !isInput(input, item.Value, item.Attachments) {
 		return false
 	}
 	sameDescription := input.Source == item.Source && input.Summary == item.Summary && slices.EqualFunc(input.Cites, item.Cites, sameCite)

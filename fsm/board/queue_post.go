@@ -65,6 +65,13 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		switch l := x.Lease(item.Key); {
 		// The caller may not post this key. The refusal is returned below.
 		case r != nil:
+		case repeatsSignal(x, l, item), item.Signal && taken && !exists:
+			out.Key, out.Version = item.Key, l.GetPostedVersion()
+			keepExisting(x, item, i, progress, tally)
+			continue
+		case item.Signal:
+			r = postSignal(x, item, progress.expectedDependents(x, item, row))
+			progress.mark(row, onBoard)
 		// A job repeats its own post after a wait, or takes an existing item as its child. The item stays as it is.
 		case isPostedAgain(x, o, item), o.Children && exists && mayAdopt(x, o, item):
 			out.Key, out.Version = item.Key, l.GetPostedVersion()
@@ -159,7 +166,9 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	// A key that was claimed by name and finished, without being posted, has no input to compare. It still keeps the item from
 	// being posted, so it counts as different.
 	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
-	different := wasNeverPosted || input != nil && !isInput(input, item.Value, item.Attachments)
+	hasOtherInput := input != nil && !isInput(input, item.Value, item.Attachments)
+	// A signal comes here only as a repeat. Work never equals a signal, which no worker has run.
+	different := !item.Signal && (wasNeverPosted || hasOtherInput || isSignal(x, l))
 	tally.Existing++
 	if different {
 		tally.Different++
@@ -271,7 +280,7 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 	}
 	needs := 0
 	for i, item := range o.Items {
-		if r := checkItem(item); r != nil {
+		if r := cmp.Or(checkItem(item), checkSignal(o, item)); r != nil {
 			r.FailedOp = new(uint32(i))
 			return r
 		}
@@ -379,9 +388,12 @@ const (
 	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
 )
 
-// explainQueue words those refusals. It asks explainSuspension first, and passes any other answer on to explainFiles.
+// explainQueue words those refusals. It asks explainSuspension and explainSignal first, and passes any other answer on to explainFiles.
 func explainQueue(r *boardpb.Result) (message, hint string) {
 	if message, hint = explainSuspension(r); message != "" {
+		return message, hint
+	}
+	if message, hint = explainSignal(r); message != "" {
 		return message, hint
 	}
 	switch {

@@ -19,7 +19,7 @@ import (
 
 // constant: the operation wait_for. Like a heartbeat, it takes no rev unless it suspends the job.
 var waitForOp = keyOp(operation[*boardpb.WaitFor]{level: state.Level6, role: writers, surface: leaseSurface, flags: needsLoop,
-	check: checkWaitFor, apply: waitFor,
+	check: checkWaitFor, apply: waitFor, usesLevel7: (*boardpb.WaitFor).GetAny,
 	reach: func(o *boardpb.WaitFor) Reach { return Reach{Keys: append([]string{o.GetKey()}, o.GetItems()...)} }})
 
 // The cases of refusals about waits and children, in Result.Field.
@@ -42,6 +42,9 @@ func checkWaitFor(o *boardpb.WaitFor) *boardpb.Result {
 	}
 	if o.Sleep && (o.TimeoutMs == nil || len(o.Items) > 0) {
 		return bad("sleep", "a sleep needs a time, and takes no items")
+	}
+	if o.Any && len(o.Items) == 0 {
+		return bad("any", "a wait for the first of several items needs at least one key or pattern")
 	}
 	size, patterns := 0, 0
 	for i, item := range o.Items {
@@ -96,7 +99,8 @@ func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *boardpb.Result) {
 	w, sum := x.JobWait(o.Key, o.Name), sumOfTexts(o.Items...)
 	isOver := w.GetState() == boardpb.JobWait_STATE_OVER
-	isOther := w != nil && (w.Sleep != o.Sleep || !bytes.Equal(w.ItemsSum, sum))
+	isOtherKind := w.GetSleep() != o.Sleep || w.GetAny() != o.Any
+	isOther := w != nil && (isOtherKind || !bytes.Equal(w.ItemsSum, sum))
 	switch {
 	case !x.Lease(o.Key).Posted:
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldNotAnItem}
@@ -174,7 +178,7 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return r.Key + " would wait for itself" + cycleText(r), "leave that item out of the wait, or narrow the pattern"
 	case fieldOtherWait:
 		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
-			"every run must post the same children, and a list in the same order: make what varies in a step of its own, let parallel posts differ in their values, " +
+			"every run must post the same children, and a list in the same order: give a child a name or make what varies in a step of its own, let parallel posts differ in their values, " +
 				"give each wait its own name, and let parallel waits name keys; then start it afresh: {retry-afresh $key}"
 	case fieldNotAnItem:
 		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
@@ -186,8 +190,15 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 			"post children without keys, or put the key of the job's own item into theirs; {why $key} shows the item in the way"
 	case leaseinfo.FieldChangedChild:
 		return fmt.Sprintf("this job has posted its child %s before, with another value, assignee or file", r.Key),
-			"every run must post the same children: make what varies in a step of its own, and give each child its own key; " +
+			"every run must post the same children: give the child a name or make what varies in a step of its own, and give each child its own key; " +
 				"then retry the parent and forget its steps; {why $key} names it"
+	case leaseinfo.FieldDifferingRun:
+		return fmt.Sprintf("this run of %s differs from the earlier ones: it would post a new child %s, so that post was refused", r.Key, inPlaceOf(r)),
+			"a child with a name keeps its first value, whatever later runs pass; for this job, restore the earlier code and {retry $key}, " +
+				"or run its children again: {retry-afresh $key}"
+	case leaseinfo.FieldCatchingUp:
+		return fmt.Sprintf("%s cannot be posted yet, because this run of the job has still to repeat its post of %s", r.Key, strings.Join(r.Missing, "")),
+			"send the post again in a moment, as a new request"
 	case leaseinfo.FieldUsedChild:
 		return fmt.Sprintf("this job has already waited for its child %s, so another wait would return the same result", r.Key),
 			"give each round's child its own key, or post it without a key"
@@ -201,7 +212,14 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 	case fieldSupersededChild:
 		return fmt.Sprintf("an earlier run of %s posted the child %s, which a later run has left out, so the wait would mix the children of both",
 				r.Key, strings.Join(r.Missing, "")),
-			"make what varies in a step of its own and post after that step, or wait for the children's keys; then start the job afresh: {retry-afresh $key}"
+			"give the child a name, or make what varies in a step of its own and post after that step, or wait for the children's keys; then start the job afresh: {retry-afresh $key}"
 	}
 	return "", ""
+}
+
+func inPlaceOf(r *boardpb.Result) string {
+	if len(r.Missing) == 0 {
+		return "for a wait that is over"
+	}
+	return "in place of " + r.Missing[0]
 }

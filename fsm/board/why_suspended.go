@@ -23,6 +23,9 @@ func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
 	w := b.JobWait(l.Key, l.Wait)
 	row := WhyRow{What: "waiting", Since: w.GetWallMs(), EndsIn: FreeIn(b, l), Wording: hint.New("{waits $key}", l.Key),
 		About: fmt.Sprintf("its job waits at %q for %d of %d items", l.Wait, w.GetPending(), w.GetPending()+w.GetDone()+w.GetFailed())}
+	if w.GetAny() {
+		row.About = fmt.Sprintf("its job waits at %q for the first of %d items", l.Wait, w.Pending)
+	}
 	if AwaitsBeyondScope(b, w) {
 		row.About = fmt.Sprintf("its job waits at %q, also for items that this token does not cover", l.Wait)
 	}
@@ -60,6 +63,8 @@ func AwaitsBeyondScope(b *state.Board, w *boardpb.JobWait) (beyond bool) {
 func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 	l := b.Lease(a.Item)
 	switch {
+	case a.Expected:
+		return WhyRow{What: "awaits", About: a.Item + " has not been posted yet"}
 	case !l.GetPosted():
 		return WhyRow{What: "awaits", About: a.Item + " is not on the board"}
 	case l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY:

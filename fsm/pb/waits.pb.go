@@ -151,9 +151,10 @@ type WaitFor struct {
 	// Keys and patterns, ascending and without repeats. A pattern that matches children of the item stands for those
 	// alone. Any other stands for the items that match and are no job's children, and for all that are posted during the wait.
 	Items         []string `protobuf:"bytes,4,rep,name=items,proto3" json:"items,omitempty"`
-	TimeoutMs     *int64   `protobuf:"varint,5,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"` // from the first call on; absent: none
+	TimeoutMs     *int64   `protobuf:"varint,5,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"` // from the first call on; absent: none. With one, a key that is no item yet is awaited too (feature level 7)
 	Sleep         bool     `protobuf:"varint,6,opt,name=sleep,proto3" json:"sleep,omitempty"`                                // there are no items, and the wait lasts until its timeout
 	Partial       bool     `protobuf:"varint,7,opt,name=partial,proto3" json:"partial,omitempty"`                            // the job goes on without the results that are missing
+	Any           bool     `protobuf:"varint,8,opt,name=any,proto3" json:"any,omitempty"`                                    // the wait ends at the first result, and its other items are no failure (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -233,6 +234,13 @@ func (x *WaitFor) GetSleep() bool {
 func (x *WaitFor) GetPartial() bool {
 	if x != nil {
 		return x.Partial
+	}
+	return false
+}
+
+func (x *WaitFor) GetAny() bool {
+	if x != nil {
+		return x.Any
 	}
 	return false
 }
@@ -358,6 +366,7 @@ type JobWait struct {
 	Lost           bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                              // it is done, and an item that it had waited for was removed, so its steps are gone
 	Forgotten      []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // the first few steps that it has forgotten when it last went back
 	ForgottenCount uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`
+	Any            bool     `protobuf:"varint,43,opt,name=any,proto3" json:"any,omitempty"` // as in WaitFor
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -672,6 +681,13 @@ func (x *JobWait) GetForgottenCount() uint64 {
 	return 0
 }
 
+func (x *JobWait) GetAny() bool {
+	if x != nil {
+		return x.Any
+	}
+	return false
+}
+
 // Awaited says what a wait knows of one item. Without a name, it marks the item as a child.
 type Awaited struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -694,9 +710,12 @@ type Awaited struct {
 	Step               string `protobuf:"bytes,15,opt,name=step,proto3" json:"step,omitempty"`                                                        // of its newest post, as in RepeatChildren
 	PaidBytes          uint64 `protobuf:"varint,17,opt,name=paid_bytes,json=paidBytes,proto3" json:"paid_bytes,omitempty"`                            // feature level 7: it counts for at least this, so that its result needs no more room
 	// Feature level 7.
-	Pos           uint64 `protobuf:"varint,18,opt,name=pos,proto3" json:"pos,omitempty"`             // of a mark: its place in the order of posting
-	Retired       bool   `protobuf:"varint,19,opt,name=retired,proto3" json:"retired,omitempty"`     // its job is done, so it keeps no item and no version
-	Withdrawn     bool   `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"` // the result no longer stands, and the job has been told or has withdrawn it itself
+	Pos           uint64 `protobuf:"varint,18,opt,name=pos,proto3" json:"pos,omitempty"`                              // of a mark: its place in the order of posting
+	Retired       bool   `protobuf:"varint,19,opt,name=retired,proto3" json:"retired,omitempty"`                      // its job is done, so it keeps no item and no version
+	Withdrawn     bool   `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                  // the result no longer stands, and the job has been told or has withdrawn it itself
+	Expected      bool   `protobuf:"varint,21,opt,name=expected,proto3" json:"expected,omitempty"`                    // the key is no item yet, and the wait awaits it all the same
+	DoneRev       uint64 `protobuf:"varint,22,opt,name=done_rev,json=doneRev,proto3" json:"done_rev,omitempty"`       // in a wait for any of its items: at which this one was done
+	ReachedMs     int64  `protobuf:"varint,23,opt,name=reached_ms,json=reachedMs,proto3" json:"reached_ms,omitempty"` // of a mark: how long the newest attempt that has posted it took to get there
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -871,6 +890,27 @@ func (x *Awaited) GetWithdrawn() bool {
 	return false
 }
 
+func (x *Awaited) GetExpected() bool {
+	if x != nil {
+		return x.Expected
+	}
+	return false
+}
+
+func (x *Awaited) GetDoneRev() uint64 {
+	if x != nil {
+		return x.DoneRev
+	}
+	return 0
+}
+
+func (x *Awaited) GetReachedMs() int64 {
+	if x != nil {
+		return x.ReachedMs
+	}
+	return 0
+}
+
 // AskedKeys is one block of a Bloom filter of the keys whose question has been removed (feature level 7).
 type AskedKeys struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -928,7 +968,7 @@ var File_fsm_pb_waits_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/waits.proto\x12\x12raftboard.board.v1\"\xc8\x01\n" +
+	"\x12fsm/pb/waits.proto\x12\x12raftboard.board.v1\"\xda\x01\n" +
 	"\aWaitFor\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -939,7 +979,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ms\x18\x05 \x01(\x03H\x00R\ttimeoutMs\x88\x01\x01\x12\x14\n" +
 	"\x05sleep\x18\x06 \x01(\bR\x05sleep\x12\x18\n" +
-	"\apartial\x18\a \x01(\bR\apartialB\r\n" +
+	"\apartial\x18\a \x01(\bR\apartial\x12\x10\n" +
+	"\x03any\x18\b \x01(\bR\x03anyB\r\n" +
 	"\v_timeout_ms\"l\n" +
 	"\x0eRepeatChildren\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -947,7 +988,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\xee\t\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\x80\n" +
+	"\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -999,13 +1041,14 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\aspoiled\x18' \x01(\bR\aspoiled\x12\x12\n" +
 	"\x04lost\x18( \x01(\bR\x04lost\x12\x1c\n" +
 	"\tforgotten\x18) \x03(\tR\tforgotten\x12'\n" +
-	"\x0fforgotten_count\x18* \x01(\x04R\x0eforgottenCount\"V\n" +
+	"\x0fforgotten_count\x18* \x01(\x04R\x0eforgottenCount\x12\x10\n" +
+	"\x03any\x18+ \x01(\bR\x03any\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xe4\x05\n" +
+	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xba\x06\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1031,7 +1074,11 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"paid_bytes\x18\x11 \x01(\x04R\tpaidBytes\x12\x10\n" +
 	"\x03pos\x18\x12 \x01(\x04R\x03pos\x12\x18\n" +
 	"\aretired\x18\x13 \x01(\bR\aretired\x12\x1c\n" +
-	"\twithdrawn\x18\x14 \x01(\bR\twithdrawn\"\xb3\x01\n" +
+	"\twithdrawn\x18\x14 \x01(\bR\twithdrawn\x12\x1a\n" +
+	"\bexpected\x18\x15 \x01(\bR\bexpected\x12\x19\n" +
+	"\bdone_rev\x18\x16 \x01(\x04R\adoneRev\x12\x1d\n" +
+	"\n" +
+	"reached_ms\x18\x17 \x01(\x03R\treachedMs\"\xb3\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vSTATUS_DONE\x10\x01\x12\x11\n" +

@@ -54,7 +54,7 @@ func (f *forking) awaited() {
 		// at the item anew when the job asks again.
 		if mayBeNewer {
 			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
-				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step}
+				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step, ReachedMs: a.ReachedMs}
 		}
 		for _, ref := range pinnedRefs(a) {
 			f.pinned(splitRef(ref))
@@ -114,6 +114,8 @@ func (s *soundness) jobWaits() {
 		hasWait := w != nil || s.isDropping(a.Key, a.Generation)
 		namesItem := a.Item != "" && isPatternOrEmpty(a.Item)
 		s.must(a.PaidBytes <= s.b.head.liveBytes, "the room for an item that %q waits for is not valid", a.Key)
+		s.must(within(a.ReachedMs), "the time of a child of %q is not valid", a.Key)
+		s.must(!a.Expected || a.Status == awaitedPending, "a key that %q expects has ended", a.Key)
 		return s.must(hasWait && namesItem && a.Generation > 0, "an item that %q waits for is not valid", a.Key)
 	})
 	jobWaitTable.on(s.b).scan(func(id string, r *Record[*boardpb.JobWait]) bool {

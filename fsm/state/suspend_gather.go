@@ -83,7 +83,11 @@ func (g *gatherer) reaches(key string) bool {
 func (g *gatherer) takeKeys() {
 	// This pass needs no key to go on from, because it removes each key from the list.
 	for len(g.at.Needs) > 0 && g.reaches("") {
-		g.take(g.at.Needs[0])
+		if key := g.at.Needs[0]; g.x.expects(g.wait, key) {
+			g.lacksRoom = !g.x.noteExpected(g.wait, key, g.room)
+		} else {
+			g.take(key)
+		}
 		g.at.Needs = g.at.Needs[1:]
 	}
 }

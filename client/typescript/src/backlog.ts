@@ -22,12 +22,13 @@ export function matcher(pattern: string): RegExp {
   return new RegExp(`^${pattern.replace(/\*\*|\W/g, (part) => ({ "**": ".+", "*": "[^/]*" })[part] ?? `\\${part}`)}$`);
 }
 
-export function itemJson({ delayMs, assignee, needs, after, ...same }: Partial<Item>): Answer {
+export function itemJson({ delayMs, assignee, needs, after, acceptGaps, ...same }: Partial<Item>): Answer {
   if ([same.attachments].flat().some((file) => typeof file === "string")) {
     const hint = "write `{ attachments: await board.upload(paths) }`; the job finds the files in job.inputDir";
     throw failure("bad_request", "attachments takes uploaded files, not paths", hint, { field: "attachments" });
   }
-  return { ...same, delay_ms: delayMs, for: assignee, needs: needs && [...new Set(needs)], after: after && [...new Set(after)] };
+  const inputs = { needs: needs && [...new Set(needs)], after: after && [...new Set(after)], accept_gaps: acceptGaps || undefined };
+  return { ...same, delay_ms: delayMs, for: assignee, ...inputs };
 }
 
 /** Returns the bodies of the requests. The list's hash lets the board resume an interrupted run. */

@@ -57,7 +57,7 @@ export function failedWaitOf(error: unknown): string | undefined {
   return undefined;
 }
 
-const LASTING_REFUSALS_OF_CHILDREN = ["not_child", "changed_child", "used_child", "mixed_pattern"];
+const LASTING_REFUSALS_OF_CHILDREN = ["not_child", "changed_child", "used_child", "mixed_pattern", "differing_run", "repeated_name"];
 
 /** Whether every attempt would meet this error. */
 export const isPermanent = (error: unknown): boolean =>

@@ -1,12 +1,15 @@
 // Names a job's calls of postTo, so that the board gives a later attempt the same items instead of new ones.
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setting } from "./access.js";
+import { failure, hasCode } from "./errors.js";
 import { isObject } from "./getters.js";
+import { withHint } from "./hints.js";
 import { decode, encode } from "./json.js";
+import type { Call } from "./session.js";
 import { currentStep } from "./steps.js";
 import type { Answer, AskOption, Attachment, ChildOption } from "./types.js";
 
@@ -68,11 +71,46 @@ export function nameCall(lease: string, item: Answer): string {
   return `${hash}-${isOwn || lease === setting("LEASE") ? "" : "shared-"}${count}`;
 }
 
+const DIFFERING_RUN =
+  "a child that is posted with { name } keeps its first value; for this job, restore the earlier code and retry it, " +
+  "or run its children again with `raftboard retry KEY --forget-steps`";
+
+/** Sends a post of items. If it has a name, no other post of the attempt may have that, unless this one fails. */
+export async function sendPost<T>(send: (call: Call) => Promise<T>, call: Call, lease?: string, name?: string): Promise<T> {
+  const giveBack = lease && name !== undefined ? takeName(lease, name) : undefined;
+  for (let request = call; ; request = { ...call, idempotencyKey: undefined }) {
+    try {
+      return await send(request);
+    } catch (error) {
+      // The board gives the job's other branches time to repeat their earlier posts. A node holds each such request for a few seconds.
+      if (hasCode(error, "wrong_state") && error.details.field === "catching_up") continue;
+      giveBack?.();
+      throw hasCode(error, "wrong_state") && error.details.field === "differing_run" ? withHint(error, DIFFERING_RUN) : error;
+    }
+  }
+}
+
+/** Returns a function that gives the name back. The command line and Python reserve a name with the same file. */
+function takeName(lease: string, name: string): () => void {
+  const id = `name-${sha256(lease + name)}`;
+  const counts = repeats.get(lease) ?? new Map<string, number>();
+  const isOwn = ownLeases.has(lease);
+  if (isOwn ? counts.has(id) : !reserve(lease, id)) {
+    const message = `this run has used the name ${JSON.stringify(name)} for a child already, so this post would get that child`;
+    throw failure("bad_request", message, "give each child its own name; in a loop, put the index into the name", { field: "repeated_name" });
+  }
+  if (!isOwn) return () => rmSync(join(sharedDirectory(lease), id), { force: true });
+  repeats.set(lease, counts.set(id, 1));
+  return () => counts.delete(id);
+}
+
+const sharedDirectory = (lease: string) => (lease === setting("LEASE") ? jobDirectory() : madeLeaseDirectory(lease));
+
 /** Returns false if another process of this job has taken the name. They take names by creating files. */
 function reserve(lease: string, name: string): boolean {
   const isInherited = lease === setting("LEASE");
   try {
-    writeFileSync(join(isInherited ? jobDirectory() : madeLeaseDirectory(lease), name), "", { flag: "wx" });
+    writeFileSync(join(sharedDirectory(lease), name), "", { flag: "wx" });
     return true;
   } catch (cause) {
     if ((cause as Answer).code === "EEXIST" && (cause as Answer).syscall === "open") return false;

@@ -33,9 +33,9 @@ export function waitRequest(items: unknown, options: WaitOptions = {}): Answer |
   } catch (cause) {
     throw new Permanent((cause as Error).message);
   }
-  const { timeoutMs = Infinity, partial } = options;
+  const { timeoutMs = Infinity, partial, any } = options;
   const example = 'await job.waitFor("parts", keys, { timeoutMs: 60_000 })';
-  return { keys, partial, timeout_ms: timeoutMs === Infinity ? undefined : milliseconds(timeoutMs, example) };
+  return { keys, partial, any, timeout_ms: timeoutMs === Infinity ? undefined : milliseconds(timeoutMs, example) };
 }
 
 function flatten(items: unknown): unknown[] {

@@ -42,8 +42,10 @@ var rules = []rule{
 	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
 
 	// Waits of jobs, children and answers. Each refusal brings its own hint.
-	{after: "conflict", when: field("not_child", "used_child"), step: "choose_key"},
+	{after: "conflict", when: field("not_child", "used_child", "no_signal", "other_signal"), step: "choose_key"},
 	{after: "conflict", when: field("changed_child"), step: "correct_input"},
+	{after: "wrong_state", when: field("catching_up"), step: "retry"},
+	{after: "wrong_state", when: field("differing_run"), step: "correct_input"},
 	{after: "wrong_state", when: field("answered"), step: "leave_it"},
 	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned", "changed", "bare_key"), step: "look"},
 

@@ -42,6 +42,7 @@ func JobWait(row *wirepb.JobWaitRow) Object {
 	w := row.GetWait()
 	o := Obj("name", w.GetName(), "state", WaitState(w))
 	o.AddSet("sleep", w.GetSleep())
+	o.AddSet("any", w.GetAny())
 	o.AddSet("patterns", w.GetPatterns())
 	o = append(o, Obj("pending", w.GetPending(), "done", w.GetDone(), "failed", w.GetFailed(), "since", Time(w.GetWallMs()))...)
 	o.AddSet("ends_in_ms", row.GetEndsInMs())

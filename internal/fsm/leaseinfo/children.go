@@ -49,13 +49,19 @@ const (
 	FieldChangedChild = "changed_child" // conflict: the job has posted that child with another value
 	FieldUsedChild    = "used_child"    // conflict: this run has waited for that child already
 	FieldMixedPattern = "mixed_pattern" // wrong_state: a child would come after a pattern of children
+	FieldDifferingRun = "differing_run" // wrong_state: the child is new, and the earlier runs have posted others at this point
+	FieldRepeatedName = "repeated_name" // bad_request, from a client: this run has given two posts the same name
 )
+
+// FieldCatchingUp refuses a new child for now, with wrong_state. The run has yet to repeat an earlier post, which a parallel branch
+// may be about to do. Send the post again in a moment.
+const FieldCatchingUp = "catching_up"
 
 // RefusesChildForGood tells whether an answer is one of those refusals. Every further attempt would get it too, so the
 // job's item should be parked.
 func RefusesChildForGood(r *boardpb.Result) bool {
 	switch r.GetField() {
-	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern:
+	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern, FieldDifferingRun, FieldRepeatedName:
 		return true
 	}
 	return false

@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/worker/posts"
 )
@@ -28,7 +30,7 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
 			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
 	case held != nil:
-		job := &posts.Job{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
+		job := jobOf(held, op)
 		if in.Call != "" {
 			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
 		}
@@ -37,6 +39,36 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
 	}
 	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved, Child: op.Children})
+	return postedKeys(keys, res, err, single)
+}
+
+// postNamed sends children to which their job has given a name, with their own keys or to the queue in.To.
+func (in toQueue) postNamed(q *request, name string, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
+	allowsRepeats := op.SkipExisting || op.AcceptIdentical || op.Backlog != nil
+	queue := ""
+	switch {
+	case !op.Children:
+		return nil, badRequest("name", `add "child":true, or give the item a "key" instead`, "only a post of children has a name")
+	case allowsRepeats, in.Call != "", in.RepostRemoved:
+		return nil, badRequest("name", "leave them out", "the name identifies the post, so skip_existing, accept_identical, backlog, call and repost_removed do not apply")
+	case in.To != nil:
+		queue = *in.To
+	}
+	keys, res, err := q.board.PostNamed(posts.WithJob(q.ctx, jobOf(held, op)), name, queue, op.Items)
+	return postedKeys(keys, res, err, single)
+}
+
+func jobOf(held *lease.Handle, op *boardpb.Enqueue) *posts.Job {
+	return &posts.Job{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
+}
+
+// isEarly tells whether the board has refused a new child only for now.
+func isEarly(err error) bool {
+	refusal, is := errors.AsType[*client.Error](err)
+	return is && refusal.Result.GetField() == leaseinfo.FieldCatchingUp
+}
+
+func postedKeys(keys []string, res *boardpb.Result, err error, single bool) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}

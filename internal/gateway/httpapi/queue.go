@@ -11,6 +11,7 @@ import (
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/keys/subkey"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -65,6 +66,8 @@ type newItem struct {
 	Delay       int64            `json:"delay_ms" doc:"How long nobody can claim the item."`
 	Needs       []string         `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
 	After       []string         `json:"after" doc:"Keys and patterns of the items that must have ended first, whether done, parked or cancelled."`
+	AcceptGaps  bool             `json:"accept_gaps" doc:"The item runs even if inputs were removed or invalidated, instead of being parked. Its result is marked incomplete."`
+	Signal      bool             `json:"signal" doc:"Post the item as done, with value as its result, for a job that waits for its key with a timeout. The same signal again changes nothing."`
 	For         string           `json:"for" doc:"The only principal that can claim the item."`
 	Ask         *string          `json:"ask" doc:"Instead of for, in a child: the person who is to answer. No worker takes the item. A single item with ask is always a child."`
 	Expected    uint32           `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
@@ -82,6 +85,7 @@ type itemsToPost struct {
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
 	Identical    bool      `json:"accept_identical" doc:"Leave an item as it is if it exists with the same value, files and options. Any other is a conflict."`
 	Child        bool      `json:"child" doc:"With lease: mark the items as children of yours. Retention spares them until it has ended, and its job may post them again."`
+	Name         *string   `json:"name" doc:"With child: a name for this post, which a run may use once. Its first items then stand: a later run gets their keys, whatever it sends."`
 	Step         string    `json:"step" doc:"With child: the name of the step that your job is in. The board then does not expect this post from the runs that skip that step. Send * if your job has another way to skip it, such as a checkpoint."`
 	Backlog      *struct {
 		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
@@ -123,12 +127,15 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 			it.For = *it.Ask
 		}
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
-			After: it.After, Assignee: it.For, Question: it.Ask != nil,
+			After: it.After, Assignee: it.For, Question: it.Ask != nil, AcceptGaps: it.AcceptGaps, Signal: it.Signal,
 			ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites, Attachments: it.Attachments.Messages()})
 	}
 	held, err := q.parseLease(in.Lease)
 	if err != nil {
 		return nil, err
+	}
+	if in.Name != nil {
+		return in.postNamed(q, *in.Name, op, held, single)
 	}
 	if in.To != nil || in.Call != "" {
 		return in.post(q, op, held, single)
@@ -139,6 +146,9 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 		send = func(cmd *boardpb.Command) (*boardpb.Result, error) { return q.doUnder(held, inLoop{}, cmd) }
 	}
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
+	if isEarly(err) { // the client repeats such a post until the job's other branches have caught up
+		res, err = q.board.AttachLoop(held.Loop).Enqueue(client.WithIdempotencyKey(inprocess.Patient(q.ctx), ""), op)
+	}
 	tally := res.GetTally()
 	if refusal, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrBadKey) && in.Items[0].Key == "" {
 		refusal.Result.Hint = `add "to":"QUEUE" to the body, and the key is generated; or give each item a "key"`

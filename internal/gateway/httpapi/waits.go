@@ -33,7 +33,7 @@ func waitRoutes() group {
 		{method: "POST", path: onBoard + "/items/answer", id: "answerItem", summary: "Complete an item that is assigned to you; a message says if no job is going to use the answer",
 			handler: handle(answerItem), answer: "Result"},
 	}, shapes: shapes{
-		"JobWait": "name state sleep?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
+		"JobWait": "name state sleep?:bool any?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
 		"AwaitedItem": `key status parent? input?:any input_ref? input_files?:int result?:any result_ref? by? for? reason? unreadable? attachments?:[Attachment]
 			mark?:MarkedRef child?:bool question?:bool posted?:time`,
 	}}
@@ -43,8 +43,9 @@ type newWait struct {
 	onClaim
 	Name    string    `json:"name" required:"true" doc:"A later attempt finds the wait by this name. Up to 256 bytes, without control characters."`
 	Keys    oneOrMore `json:"keys" doc:"The keys and patterns of the items to wait for, in any order."`
-	Timeout *millis   `json:"timeout_ms" doc:"How long to wait for them, from the first request in any attempt. The default is no limit."`
-	Partial bool      `json:"partial" doc:"Answer 200 even if items are parked, cancelled, missing or late. Otherwise that is a 409 with the field wait_failed."`
+	Timeout *millis   `json:"timeout_ms" doc:"How long to wait for them, from the first request in any attempt. The default is no limit. With one, a key that is no item yet is awaited too, such as that of a signal."`
+	Partial bool      `json:"partial" doc:"Answer 200 even if items are parked, cancelled, invalidated, missing or late. Otherwise that is a 409 with the field wait_failed."`
+	Any     bool      `json:"any" doc:"End the wait at the first result. The answer then has that item alone. Such a wait fails only if no item has a result."`
 	Sleep   *millis   `json:"sleep_ms" doc:"Instead of keys: wait for this long, from the first request in any attempt."`
 
 	Counts countsByName `json:"counts" doc:"Totals of this attempt, as in a report. They are stored in the same commit."`
@@ -53,14 +54,15 @@ type newWait struct {
 
 func (in *newWait) command(h *lease.Handle) (*boardpb.Command, error) {
 	sleeps := in.Sleep != nil
+	hasOptions := in.Timeout != nil || in.Partial || in.Any
 	switch {
 	case sleeps == (in.Keys != nil): // both or neither
 		return nil, badRequest("keys", `send {"name":…,"keys":[…]}, perhaps with timeout_ms, or {"name":…,"sleep_ms":…}`, "a wait has either keys or sleep_ms")
-	case sleeps && (in.Timeout != nil || in.Partial):
-		return nil, badRequest("sleep_ms", "leave them out", "timeout_ms and partial do not apply to a sleep")
+	case sleeps && hasOptions:
+		return nil, badRequest("sleep_ms", "leave them out", "timeout_ms, partial and any do not apply to a sleep")
 	}
 	op := &boardpb.WaitFor{Key: h.Key, Generation: h.Generation, Name: in.Name, Items: slices.Compact(slices.Sorted(slices.Values(in.Keys))),
-		Sleep: sleeps, Partial: in.Partial}
+		Sleep: sleeps, Partial: in.Partial, Any: in.Any}
 	if limit := cmp.Or(in.Sleep, in.Timeout); limit != nil {
 		op.TimeoutMs = new(int64(min(*limit, math.MaxInt64)))
 	}

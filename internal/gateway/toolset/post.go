@@ -30,6 +30,8 @@ const (
 
 const itemList = `{"type":"array","items":{"type":"object","properties":{"key":{"type":"string","description":"such as claims/a"},` +
 	`"text":{"type":"string","description":"the task"},"needs":` + aList + `,"after":` + aList + `,"priority":{"type":"integer","description":"0 (first) to 9"},` +
+	`"accept_gaps":{"type":"boolean","description":"run even if inputs were removed or invalidated"},` +
+	`"signal":{"type":"boolean","description":"post it as done, for a job that awaits its key"},` +
 	`"for":{"type":"string","description":"the only agent that may claim it"}},"required":["text"],"additionalProperties":false}}`
 
 func postTool() Tool {
@@ -44,6 +46,8 @@ type postInput struct {
 		Key, Text, For string
 		Needs, After   []string
 		Priority       *float64
+		Signal         bool
+		AcceptGaps     bool `json:"accept_gaps"`
 	}
 }
 
@@ -70,7 +74,8 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 		if err != nil {
 			return a.refusePost(ctx, &client.ItemError{Index: i, Err: err}, len(items), client.Posted{})
 		}
-		items[i] = &boardpb.Item{Key: one.Key, Value: jsonString(one.Text), Needs: one.Needs, After: one.After, Priority: priority, Assignee: one.For}
+		items[i] = &boardpb.Item{Key: one.Key, Value: jsonString(one.Text), Needs: one.Needs, After: one.After, Priority: priority, Assignee: one.For,
+			AcceptGaps: one.AcceptGaps, Signal: one.Signal}
 		assignees[one.For] = true
 	}
 	delete(assignees, "")
@@ -173,7 +178,8 @@ func (a *Agent) differenceFrom(ctx context.Context, old *wirepb.ItemResult, item
 	if !old.InputGone && textOf(old.Input) != textOf(item.Value) {
 		return "another text", nil
 	}
-	if hasOptions := len(item.Needs)+len(item.After) > 0 || item.Priority != nil || item.Assignee != ""; !hasOptions {
+	hasInputs := len(item.Needs)+len(item.After) > 0 || item.AcceptGaps
+	if hasOptions := hasInputs || item.Priority != nil || item.Assignee != ""; !hasOptions {
 		return "", nil
 	}
 	row, err := a.item(inprocess.Patient(ctx), item.Key)
@@ -183,7 +189,7 @@ func (a *Agent) differenceFrom(ctx context.Context, old *wirepb.ItemResult, item
 	switch l := row.GetLease(); {
 	case l == nil: // it has been removed since, or the read has failed
 		return "", err
-	case lacks(l.Needs, item.Needs) || lacks(l.After, item.After):
+	case lacks(l.Needs, item.Needs) || lacks(l.After, item.After), item.AcceptGaps && !l.Lineage.GetAcceptsGaps():
 		return "other prerequisites", nil
 	case item.Priority != nil && *item.Priority != *cmp.Or(l.Priority, new(uint32(defaultPriority))):
 		return "another priority", nil

@@ -17,6 +17,7 @@ type Counter struct {
 	mu    sync.Mutex
 	calls map[string]int
 	steps map[string]string // the step that each goroutine is running
+	names sync.Map          // those of the named posts
 }
 
 type stepKey struct{}
@@ -96,4 +97,12 @@ func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
 	hash := Hash(step, digest)
 	c.calls[hash]++
 	return fmt.Sprint(hash, "-", c.calls[hash]), nil
+}
+
+// TakeName implements [Job.TakeName].
+func (c *Counter) TakeName(name string) (giveBack func(), _ error) {
+	if _, taken := c.names.LoadOrStore(name, true); taken {
+		return nil, ErrNameTaken
+	}
+	return func() { c.names.Delete(name) }, nil
 }

@@ -34,6 +34,12 @@ func Digest(items iter.Seq2[int, *boardpb.Item]) string {
 		if item.Question {
 			record = append(record, " question"...)
 		}
+		if item.AcceptGaps {
+			record = append(record, " gaps"...)
+		}
+		if item.Signal {
+			record = append(record, " signal"...)
+		}
 		for _, file := range slices.SortedFunc(slices.Values(item.Attachments), byName) {
 			record = fmt.Appendf(record, " %q %d %s", file.GetName(), file.GetSize(), file.GetSha256())
 		}

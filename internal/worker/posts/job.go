@@ -3,6 +3,7 @@ package posts
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/base32"
 	"errors"
 	"fmt"
@@ -31,7 +32,13 @@ type Job struct {
 	Call func(ctx context.Context, digest string) (string, error)
 	// Step names the step in which the caller runs, or returns "".
 	Step func(ctx context.Context) string
+	// TakeName reserves the name of a post for the rest of the attempt, or returns ErrNameTaken. If it is nil, the job itself
+	// must see to that.
+	TakeName func(name string) (giveBack func(), _ error)
 }
+
+// ErrNameTaken says that another post of the attempt has this name.
+var ErrNameTaken = errors.New("the name is taken")
 
 type jobKey struct{}
 
@@ -68,6 +75,9 @@ func Inherited() (job *Job, inBatch bool) {
 		Incarnation: fmt.Sprintf("b-%x", ids[:8]),
 		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
 		Step:        inheritedStep,
+		TakeName: func(name string) (func(), error) {
+			return takeName(os.Getenv("RAFTBOARD_IN"), handle, name)
+		},
 		Call: func(ctx context.Context, digest string) (string, error) {
 			// Equal posts of one step have the same hash, and a number tells them apart.
 			postHash := Hash(inheritedStep(ctx), digest)
@@ -82,6 +92,24 @@ func Inherited() (job *Job, inBatch bool) {
 }
 
 func inheritedStep(ctx context.Context) string { return cmp.Or(StepIn(ctx), os.Getenv(StepVariable)) }
+
+// takeName reserves a name among the processes of a job, by creating a file beside inputDir. Python and TypeScript use the same file.
+func takeName(inputDir, handle, name string) (giveBack func(), _ error) {
+	const purpose = "a job notes the names of its children in the directory above $RAFTBOARD_IN"
+	if inputDir == "" {
+		return nil, errors.New(purpose + ", and that variable is empty; pass it on to this process")
+	}
+	path := filepath.Join(filepath.Dir(inputDir), fmt.Sprintf("name-%x", sha256.Sum256([]byte(handle+name))))
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return nil, ErrNameTaken
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w; let the job write there", purpose, err)
+	}
+	// If the file cannot be removed, the name stays taken, which is safe.
+	return func() { _ = os.Remove(path) }, file.Close()
+}
 
 // takeNumber gives 1, 2, 3 … to the processes of a job. A process takes a number by creating a file for it, which needs no locks.
 // The files lie beside inputDir, which is the value of RAFTBOARD_IN.

@@ -23,6 +23,9 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 	if b.Scope() != nil {
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
+	if w.State == boardpb.JobWait_STATE_OVER && leaseinfo.HasFirstResult(w) { // its other items no longer count
+		row.Wait.Pending, row.Wait.Done, row.Wait.Failed = 0, 1, 0
+	}
 	// The waiting job needs the counts, and has no such items unless it has changed its credential.
 	hidesCounts := !forJob && board.AwaitsBeyondScope(b, w)
 	if hidesCounts {
@@ -45,11 +48,14 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn, hidesCounts bo
 		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
 	}
 	lacking := w.Pending + w.Failed
-	if lacking == 0 {
+	if !leaseinfo.LacksResults(w) {
 		return ""
 	}
 	text := fmt.Sprintf("the wait %q lacks %d of %d results", w.Name, lacking, lacking+w.Done)
-	if hidesCounts {
+	switch {
+	case w.Any:
+		text = fmt.Sprintf("the wait %q has no result from any of its items", w.Name)
+	case hidesCounts:
 		text = fmt.Sprintf("the wait %q lacks results", w.Name)
 	}
 	b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool {
@@ -80,6 +86,9 @@ func remedyAfterGoingOn(w *boardpb.JobWait, item *boardpb.Lease) string {
 }
 
 func recordedStatus(a *boardpb.Awaited) string {
+	if a.Expected {
+		return "missing"
+	}
 	if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED {
 		return "timed_out"
 	}
@@ -87,6 +96,9 @@ func recordedStatus(a *boardpb.Awaited) string {
 }
 
 func statusInSentence(a *boardpb.Awaited) string {
+	if a.Expected {
+		return recordedStatus(a)
+	}
 	switch a.Status {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
 		return "late"
@@ -102,6 +114,9 @@ func statusInSentence(a *boardpb.Awaited) string {
 func lackOf(a *boardpb.Awaited) string {
 	switch a.Status {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
+		if a.Expected {
+			return "nothing was posted under this key by the timeout"
+		}
 		if a.Assignee != "" {
 			return a.Assignee + " had not answered by the timeout"
 		}
@@ -115,6 +130,8 @@ func lackOf(a *boardpb.Awaited) string {
 		return "keep_done or a purge may have removed some of its items before the wait began"
 	case boardpb.Awaited_STATUS_WRONG_PERSON:
 		return fmt.Sprintf("%s was asked, but %s completed it", a.Assignee, a.By)
+	case boardpb.Awaited_STATUS_INVALIDATED:
+		return "its result was invalidated"
 	}
 	return a.Reason
 }
@@ -129,7 +146,8 @@ func shortened(reason string) string {
 }
 
 func remedyFor(b *state.Board, a *boardpb.Awaited) string {
-	if a.Status == boardpb.Awaited_STATUS_MISSING && b.FirstItem(a.Item+"/", "", b.Scope().Reaches) != "" {
+	isNoItem := a.Status == boardpb.Awaited_STATUS_MISSING || a.Expected
+	if isNoItem && b.FirstItem(a.Item+"/", "", b.Scope().Reaches) != "" {
 		return "to wait for the items of that queue, write " + a.Item + "/*"
 	}
 	if a.Status == boardpb.Awaited_STATUS_MISSING && strings.Contains(a.Item, "*") {
@@ -138,7 +156,9 @@ func remedyFor(b *state.Board, a *boardpb.Awaited) string {
 	switch a.Status {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
 		return "retry " + a.Key + " to wait again, or let the job ask for partial results"
-	case boardpb.Awaited_STATUS_MISSING, boardpb.Awaited_STATUS_REMOVED:
+	case boardpb.Awaited_STATUS_MISSING:
+		return "check the key; post the job's own items with the option child, which keeps them; to await a key that comes later, give a timeout"
+	case boardpb.Awaited_STATUS_REMOVED:
 		return "check the key, and let the job post its items with the option child, which keeps them"
 	case boardpb.Awaited_STATUS_WRONG_PERSON:
 		return "assign it to " + a.Assignee + " again, and retry it and then " + a.Key

@@ -11,8 +11,9 @@ import json
 import os
 import threading
 from collections import Counter
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, nullcontext, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
+from dataclasses import replace
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
@@ -24,11 +25,13 @@ from ._job_context import hold_of, place_of_caller, writes_for
 from ._lease_dir import lease_dir
 from ._origin import has_running_job, origins_on, own_origins
 from ._records import Object, decode, encode, given
+from ._request import Request
 from ._session import Session
 
 # A post names its enclosing step. It sends this name instead if a later run may skip the post, but the step is unknown.
 _OWN_CHECKPOINT = "*"
-_LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
+# Every attempt would meet these.
+_LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern", "differing_run", "repeated_name")
 
 
 class _Calls:
@@ -37,6 +40,7 @@ class _Calls:
     def __init__(self) -> None:
         self._counts: Counter[str] = Counter()
         self._lock = threading.Lock()
+        self.names: dict[str, object] = {}  # For each name of a child, the call that has taken it.
 
     def next_number(self, digest: str) -> int:
         with self._lock:
@@ -163,14 +167,76 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
     # Each run of a graph numbers its calls anew, because after an interrupt a node runs again and repeats its posts.
     counted = f"{digest}/{place.graph_run}"
-    holds = filter(None, map(hold_of, place.origins))
-    # If only this process uses the lease, a counter in memory is enough.
+    if calls := _calls_in_memory(session, handle):
+        return f"{digest}-{calls.next_number(counted)}"
+    # Other processes count apart from the one that claimed the lease, so their names must differ from its names.
+    return f"{digest}-{'' if is_inherited else 'shared-'}{_shared_number(handle, counted, is_inherited)}"
+
+
+def _calls_in_memory(session: Session, handle: str) -> _Calls | None:
+    """Return the calls under a lease that this process has claimed itself. Those of any other are counted in files."""
+    is_inherited = handle == setting(None, "LEASE")
+    holds = filter(None, map(hold_of, place_of_caller().origins))
     for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
-            return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(counted)}"
-    # Other processes count apart from the one that claimed the lease, so their names must differ from its names.
-    return f"{digest}-{'' if is_inherited else 'shared-'}{_shared_number(handle, counted, is_inherited)}"
+            return _own_calls.setdefault(hold, _Calls())
+    return None
+
+
+@contextmanager
+def taking_name(session: Session, handle: str | None, name: str | None) -> Iterator[None]:
+    """Reserve the name of a child for this attempt. Like a step that has failed, a failed post may be tried again."""
+    if name is None or not handle:
+        yield
+        return
+    give_back = _take_name(session, handle, name)
+    if not give_back:
+        message = f"this run has used the name {name!r} for a child already, so this post would get that child"
+        hint = "give each child its own name; in a loop, put the index into the name"
+        raise Error.make("bad_request", message, hint, field="repeated_name")
+    try:
+        yield
+    except BaseException:
+        give_back()
+        raise
+
+
+def _take_name(session: Session, handle: str, name: str) -> Callable[[], object] | None:
+    """Return a function that gives the name back, or None if it is taken."""
+    if calls := _calls_in_memory(session, handle):
+        names, call = calls.names, object()
+        return (lambda: names.pop(name)) if names.setdefault(name, call) is call else None
+    is_inherited = handle == setting(None, "LEASE")
+    try:
+        path = (_job_dir() if is_inherited else lease_dir(handle)) / f"name-{_sha256(handle + name)}"
+        path.touch(exist_ok=False)
+    except FileExistsError:
+        return None
+    except OSError as error:
+        where = "the directory above $RAFTBOARD_IN" if is_inherited else "$TMPDIR"
+        message = f"nothing was posted, because a job notes the names of its children in {where} ({error})"
+        raise OSError(f"{message}: let this process write there") from error
+    return path.unlink
+
+
+async def send_in_turn(send: Callable[[Request], Awaitable[Object]], request: Request) -> Object:
+    """Send a post, and repeat it while the board gives the job's other branches time to repeat their earlier posts.
+
+    A node holds each such request for a few seconds, so there is no need to pause here.
+    """
+    while True:
+        try:
+            return await send(request)
+        except Error as error:
+            if error.json.get("field") == "differing_run":
+                error.hint = error.json["hint"] = (
+                    "a child that is posted with name=... keeps its first value; for this job, restore the earlier "
+                    "code and retry it, or run its children again with board.retry(parent, forget_steps=True)"
+                )
+            if error.json.get("field") != "catching_up":
+                raise
+        request = replace(request, key=None)  # The board may remember the refusal under the earlier key.
 
 
 def _shared_number(handle: str, digest: str, is_inherited: bool) -> int:

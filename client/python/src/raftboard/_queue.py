@@ -17,7 +17,7 @@ from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome
 from ._inherited import inherited_grant
 from ._job_context import writes_under
-from ._job_posts import between_waits, child_members, lease_of_parent
+from ._job_posts import between_waits, child_members, lease_of_parent, send_in_turn, taking_name
 from ._job_stopping import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
@@ -50,6 +50,9 @@ class QueueCalls(Client):
         accept_identical: bool = False,
         child: bool = False,
         ask: str | None = None,
+        name: str | None = None,
+        accept_gaps: bool = False,
+        signal: bool = False,
     ) -> Result:
         """Post one item, or raise Conflict if the key exists. `Item` explains the options.
 
@@ -58,11 +61,16 @@ class QueueCalls(Client):
 
         A job passes `child=True` for an item that it will wait for. The board keeps that item until the job's own has
         ended, and the job may post it again when it runs again. With `ask="ann"`, the item is a child that only Ann
-        can answer, and that no worker takes.
+        can answer, and that no worker takes. A child with a `name` is like a step: its first value and key stand,
+        whatever later runs pass. A run may use each name once.
+
+        With `signal`, the item is done at once, with `value` as its result. A job gets it by waiting for the key with
+        a timeout. The same signal again changes nothing.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         child = child or ask is not None
         members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
+        members |= given(name=name, accept_gaps=bool(accept_gaps) or None, signal=bool(signal) or None)
         body = encode(members)
         handle = handle_of(lease)
         # In a job, this keeps a wait from suspending the job in the middle of the post.
@@ -74,7 +82,9 @@ class QueueCalls(Client):
             query = {"lease": handle}
             if attach and (files := await self._attach(attach, hidden, progress)):
                 body = encode(members | {"attachments": files})
-            return await self._write(Request("POST", "items", body, query, key=idempotency_key or None))
+            request = Request("POST", "items", body, query, key=idempotency_key or None)
+            with taking_name(self._session, handle, name):
+                return self._checked(await send_in_turn(self._send, request))
 
     async def post_all(
         self,
@@ -158,7 +168,7 @@ class QueueCalls(Client):
         deadline, failures = now() + wait, 0
         while True:
             try:
-                answer = await self._send(request)
+                answer = await send_in_turn(self._send, request)
             except Error as error:
                 if error.code != "limit_board_bytes" or now() >= deadline:
                     raise

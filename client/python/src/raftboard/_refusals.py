@@ -43,8 +43,8 @@ def _write_hint(answer: Object) -> str:
         return "give each round's child its own key, or post it with board.post_to"
     if answer.get("field") == "changed_child":
         return (
-            "every run must post the same children: make what varies with lease.step, give each child its own key, "
-            "and then start the job afresh with board.retry(parent, forget_steps=True)"
+            "every run must post the same children: give the child a name=... or make what varies with lease.step, "
+            "give each child its own key, and then start the job afresh with board.retry(parent, forget_steps=True)"
         )
     if answer.get("field") == "posted":
         return (

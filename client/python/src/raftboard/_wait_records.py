@@ -53,7 +53,7 @@ class Wait(Record):
 class Awaited(Record):
     """An item that the job of `parent` waits for, or has posted as its `child`. `by` is who completed it.
 
-    After a wait, `status` is done, parked, cancelled, timed_out, missing, removed or wrong_person.
+    After a wait, `status` is done, parked, cancelled, timed_out, missing, removed, invalidated or wrong_person.
     `reason` says why it is not done, and `unreadable` why you cannot have its result.
     """
 

@@ -37,12 +37,13 @@ MAX_MARK_WARNINGS = 10
 _LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
 _START_AFRESH = "; then start the job afresh with board.retry({key!r}, forget_steps=True)"
 _HINTS = {  # These replace the node's own hints, which are written for callers of HTTP.
-    "other_wait": "every run must post the same children in the same order: make what varies with lease.step, "
+    "other_wait": "every run must post the same children in the same order: give a child a name=..., "
+    "make what varies with lease.step, "
     "let parallel posts differ in their values, give each wait its own name, and let parallel waits name keys"
     + _START_AFRESH,
     "unread_waits": "call every wait in every run under the same name, or wait once for all children" + _START_AFRESH,
-    "superseded_child": "make what varies with lease.step and post after that step, or wait for the children's keys"
-    + _START_AFRESH,
+    "superseded_child": "give the child a name=..., or make what varies with lease.step and post after that step, "
+    "or wait for the children's keys" + _START_AFRESH,
     "not_an_item": "post it as an item first, with board.post({key!r}, value)",
 }
 
@@ -94,7 +95,7 @@ def refuse_unfinished_waits(hold: Hold) -> None:
 
 
 async def run_wait(
-    hold: Hold, run: Runner, name: str, given: Keys, timeout: float | timedelta | None, partial: bool
+    hold: Hold, run: Runner, name: str, given: Keys, timeout: float | timedelta | None, partial: bool, first: bool
 ) -> WaitResults:
     with _parking(hold, name):
         keys = keys_in(given)
@@ -102,7 +103,14 @@ async def run_wait(
     with _under_way(hold, name, is_sleep=False):
         if isinstance(given, str):
             keys = [await run(queue_pattern(hold.session, given))]
-        request = post(_route(hold), name=name, keys=keys, timeout_ms=timeout_ms, partial=bool(partial) or None)
+        request = post(
+            _route(hold),
+            name=name,
+            keys=keys,
+            timeout_ms=timeout_ms,
+            partial=bool(partial) or None,
+            any=bool(first) or None,
+        )
         answer = await _ask(hold, run, name, request)
     is_list = isinstance(given, Iterable | Posted) and not isinstance(given, str)
     results = WaitResults._of(keys, answer["items"], is_bare_key=not is_list and "*" not in keys[0])

@@ -30,6 +30,7 @@ import (
 func applyFlags(f cli.ItemFlags, item *boardpb.Item) {
 	item.Priority, item.Assignee = cmp.Or(item.Priority, f.Priority), cmp.Or(item.Assignee, f.Assignee)
 	item.DelayMs, item.Question = time.Duration(f.Delay).Milliseconds(), f.Question
+	item.AcceptGaps, item.Signal = f.AcceptGaps, f.Signal
 	item.Needs, item.After = joined(item.Needs, f.Needs), joined(item.After, f.After)
 }
 
@@ -52,7 +53,7 @@ func (a *app) postCommand() *cobra.Command {
 	var keys []string
 	var attach transfer.Attach
 	var identical, wantsResult bool
-	var to, asked *string // the values of --to and --ask; nil if the flag was not given
+	var to, asked, name *string // the values of --to, --ask and --name; nil if the flag was not given
 	// single has the flags for posting one value, and backlog has those that go with --from.
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY|--to QUEUE VALUE|-|@FILE | post --from FILE|- --to QUEUE|--key TEMPLATE",
@@ -82,7 +83,11 @@ and a pattern there also covers items that are posted later.
 
 A job that posts a KEY should give --child or --accept-identical, so that its next attempt can post
 it again. The board keeps a child and its result until the parent is done, whatever keep_done says.
-A job that has started afresh makes its earlier children run again, with the values that it posts now.`,
+A job that has started afresh makes its earlier children run again, with the values that it posts now.
+A run that would post other children than the earlier runs is parked. So give --name to a child whose
+value may change, as after a deploy: like a step, it then keeps its first value and its key.
+
+A --signal is done at once, as for a webhook. A job awaits its key with step --wait-for and --timeout.`,
 		Example: `raftboard post --to claims/emails '{"name":"Ann"}'
 raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
@@ -101,6 +106,11 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			}
 			if from.post.Child && !isInJob() {
 				return exitcode.Usagef("leave out --child; in a batch, set RAFTBOARD_LEASE to the lease of one item", "--child works only inside a command of work or run")
+			}
+			if name != nil {
+				if err := checkName(from, identical); err != nil {
+					return err
+				}
 			}
 			defer func() { a.endPost() }()
 			files, err := transfer.Find(attach)
@@ -139,8 +149,8 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				from.hidden = attach.Hidden
 				return a.postFrom(ctx, from, order, files)
 			}
-			if name := givenFlag(backlog, "wait"); name != "" {
-				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", name)
+			if flag := givenFlag(backlog, "wait"); flag != "" {
+				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", flag)
 			}
 			if len(args) == 0 && to == nil {
 				return exitcode.Usagef(a.console.Hint("{post-to QUEUE}, {post KEY}, or ")+a.postFromUsage(), "post needs a key and a value, or --from")
@@ -161,6 +171,9 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				return err
 			}
 			mode := postMode{identical: identical, child: from.post.Child, result: result}
+			if name != nil {
+				return a.postNamed(ctx, *name, from.queue, item, files, mode)
+			}
 			if to != nil {
 				return a.postTo(ctx, from.queue, item, files, mode)
 			}
@@ -185,6 +198,12 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		asked = &name
 		return nil
 	})
+	c.Flags().Func("name", "with --child or --ask, give the child this `name`; its first value then stands in later runs", func(text string) error {
+		name = &text
+		return nil
+	})
+	c.Flags().BoolVar(&order.AcceptGaps, "accept-gaps", false, "run the item even if inputs were removed or invalidated, instead of parking it; its result is marked incomplete")
+	c.Flags().BoolVar(&order.Signal, "signal", false, "post the item as done, with VALUE as its result, for a job that waits for its key")
 	c.Flags().BoolVar(&wantsResult, "result", false, "wait until a worker has done the item, and print only its result")
 	backlog.Lookup("wait").Usage = "wait this long for --result (default: forever), or with --from for room on a full board (default: stop)"
 	c.Flags().AddFlagSet(single)
@@ -208,7 +227,7 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 // in a namespace that is not a queue, so post checks the namespace's mode first. A key without a namespace is sent as an enqueue,
 // from which a node with --any-key learns that the key belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
-	identical := mode.identical || mode.child
+	identical := mode.identical || mode.child || item.Signal
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
@@ -225,7 +244,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		}
 	}
 
-	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
+	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || item.AcceptGaps
 	isPlain := !isOrdered && !isSteered(item) && !identical
 	cmd := &boardpb.Command{}
 	if isPlain && hasNamespace {

@@ -121,7 +121,7 @@ func (a *app) notePaused(rules *wirepb.RulesAnswer, items iter.Seq2[int, *boardp
 	for _, item := range items {
 		// A rule gets its note at the first item that it matches, and then leaves the list.
 		paused = slices.DeleteFunc(paused, func(rule state.Pattern) bool {
-			holds := rule.Match(item.Key)
+			holds := rule.Match(item.Key) && !item.Signal
 			if stop := spent[rule.String()]; holds && stop != "" {
 				a.console.Suggest("note: the queue {word $pattern} $stop", rule.String(), stop)
 			} else if holds {

@@ -49,11 +49,18 @@ func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, file
 	if item.Attachments, err = upload.Upload(ctx, a.remote, a.console); err != nil {
 		return cli.Refused(err)
 	}
+	return a.postAndPrint(ctx, queue+"/*", item, mode, func() ([]string, *boardpb.Result, error) {
+		return b.PostTo(ctx, queue, []*boardpb.Item{item}, client.PostToOptions{RepostRemoved: mode.result != nil, Child: mode.child})
+	})
+}
+
+// postAndPrint makes a post whose key is known only from its answer. pattern covers that key.
+func (a *app) postAndPrint(ctx context.Context, pattern string, item *boardpb.Item, mode postMode, post func() ([]string, *boardpb.Result, error)) error {
 	// The queue's rules are read in the background, for the note that says whether the queue is paused.
-	awaitRules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, queue+"/*") })
+	awaitRules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, pattern) })
 	defer awaitRules()
 	items := []*boardpb.Item{item}
-	_, r, err := b.PostTo(ctx, queue, items, client.PostToOptions{RepostRemoved: mode.result != nil, Child: mode.child})
+	_, r, err := post()
 	if err != nil {
 		return cli.Refused(err)
 	}

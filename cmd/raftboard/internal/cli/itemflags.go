@@ -19,6 +19,8 @@ type ItemFlags struct {
 	Needs, After []string
 	Assignee     string
 	Question     bool // post --ask has named the assignee
+
+	AcceptGaps, Signal bool // only post has these
 }
 
 // ItemUsage is the help text of each of the ItemFlags.

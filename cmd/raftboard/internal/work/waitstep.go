@@ -46,7 +46,8 @@ type stepWait struct {
 
 func (w *stepWait) declare(c *cobra.Command) {
 	c.Flags().StringArrayVar(&w.lists, "wait-for", nil, "wait until the items with these `keys` or patterns have ended, and print their results")
-	c.Flags().BoolVar(&w.opts.Partial, "partial", false, "with --wait-for, go on without the items that are parked, cancelled, missing or late")
+	c.Flags().BoolVar(&w.opts.Partial, "partial", false, "with --wait-for, go on without the items that are parked, cancelled, invalidated, missing or late")
+	c.Flags().BoolVar(&w.opts.Any, "any", false, "with --wait-for, end the wait at the first result, and print only that")
 	c.Flags().Func("sleep", "wait for this `duration`, such as 90s or 7d; a plain number means seconds", func(text string) error {
 		if _, err := strconv.ParseFloat(text, 64); err == nil {
 			text += "s"
@@ -57,7 +58,9 @@ func (w *stepWait) declare(c *cobra.Command) {
 	})
 }
 
-func (w *stepWait) isWanted() bool { return w.lists != nil || w.sleep != nil || w.opts.Partial }
+func (w *stepWait) isWanted() bool {
+	return w.lists != nil || w.sleep != nil || w.opts.Partial || w.opts.Any
+}
 
 func (w *stepWait) run(ctx context.Context, c *cobra.Command, args []string) error {
 	var noJob error
@@ -94,6 +97,8 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 	hasTimeout := w.g.Typed("timeout")
 	hasMore := len(args) > 1 || w.opts.Partial || hasTimeout
 	switch {
+	case w.lists == nil && w.opts.Any:
+		return exitcode.Usagef("add --wait-for KEYS, or leave out --any", "--any goes with --wait-for only")
 	case w.lists == nil && w.sleep == nil:
 		return exitcode.Usagef("add --wait-for KEYS, or leave out --partial", "--partial goes with --wait-for only")
 	case c.ArgsLenAtDash() >= 0:
