@@ -130,6 +130,15 @@ func TestAWaitForAnyItemKeepsItsFirstResult(t *testing.T) {
 		r.wantSignal(key, "1")
 	}
 	r.wantFirst("claims/b")
+	r.must("op release {%s}", r.leaseOfParent())
+	for i, key := range []string{"claims/a", "claims/b"} {
+		r.must("reopen %s", key)
+		r.settle()
+		w := r.board().JobWait("claims/p", "w")
+		if stands := w.State == boardpb.JobWait_STATE_OVER && !w.Outdated; stands != (i == 0) {
+			t.Errorf("only the first result can undo the answer; %s was sent back, and the wait is %v", key, w)
+		}
+	}
 }
 
 func TestAWaitForAnyItemIsStuckOnlyIfAllOfThemAre(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -70,10 +71,30 @@ func (b *Board) FirstResult(w *boardpb.JobWait) (first *boardpb.Awaited) {
 		return nil
 	}
 	b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool {
-		if a.Status == awaitedDone && (first == nil || a.DoneRev < first.DoneRev) {
-			first = a
-		}
+		first = earlierResult(first, a)
 		return true
 	})
 	return first
+}
+
+// earlierResult returns a if it has a result that came before that of first, which may be nil. Otherwise it returns first.
+func earlierResult(first, a *boardpb.Awaited) *boardpb.Awaited {
+	if a.Status == awaitedDone && (first == nil || a.DoneRev < first.DoneRev) {
+		return a
+	}
+	return first
+}
+
+// cameTooLate tells whether a finished wait for any of its items has another item as its answer, so that the job never sees this one.
+func (x *Txn) cameTooLate(w *boardpb.JobWait, item string) bool {
+	if !leaseinfo.HasFirstResult(w) {
+		return false
+	}
+	var first *boardpb.Awaited
+	x.eachAwaited(w.Key, w.Name, "", "", func(a *boardpb.Awaited) bool {
+		x.s.budget.Spend(budget.Key)
+		first = earlierResult(first, a)
+		return true
+	})
+	return first != nil && first.Item != item
 }

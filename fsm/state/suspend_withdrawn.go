@@ -39,6 +39,9 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 	if a.GetStatus() != awaitedDone || a.Withdrawn || stands(a, item) {
 		return
 	}
+	if x.cameTooLate(w, key) {
+		return
+	}
 	if w.AnsweredGeneration == 0 { // no run has got the answer, so the wait simply goes on
 		w = proto.CloneOf(w)
 		x.forgetDoubtsOf(w)
@@ -103,6 +106,8 @@ func (x *Txn) wouldDiffer(w *boardpb.JobWait, a *boardpb.Awaited, item *boardpb.
 	switch {
 	case a.Withdrawn:
 		return w.Outdated
+	case x.cameTooLate(w, a.Item):
+		return false
 	case a.Status == awaitedDone:
 		return goesBack || !stands(a, item)
 	}

@@ -97,7 +97,9 @@ function takeName(lease: string, name: string): () => void {
   const isOwn = ownLeases.has(lease);
   if (isOwn ? counts.has(id) : !reserve(lease, id)) {
     const message = `this run has used the name ${JSON.stringify(name)} for a child already, so this post would get that child`;
-    throw failure("bad_request", message, "give each child its own name; in a loop, put the index into the name", { field: "repeated_name" });
+    throw failure("bad_request", message, "give each child its own name; in a loop, put the index into the name", {
+      field: "repeated_name",
+    });
   }
   if (!isOwn) return () => rmSync(join(sharedDirectory(lease), id), { force: true });
   repeats.set(lease, counts.set(id, 1));

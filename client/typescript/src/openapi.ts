@@ -672,6 +672,7 @@ export type JobWait = {
   done: number;
   failed: number;
   since: string;
+  any?: boolean;
   ends_in_ms?: number;
   failure?: string;
   patterns?: string[];

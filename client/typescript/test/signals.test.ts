@@ -41,13 +41,15 @@ test("a name that is used twice parks the job", async () => {
   const { result, runs } = await run(async (_, board) => {
     for (const value of [1, 2]) await board.post(`claims/part/${value}`, value, { child: true, name: "part" });
   });
-  assert.match(result, /has used the name/);
+  assert.match(String(result), /has used the name/);
   assert.equal(runs, 1);
 });
 
 test("a run that differs is parked before it posts", async () => {
-  const { result, ...rest } = await run(async (job, board, runs) => job.waitFor("part", await board.postTo("claims/part", runs, { child: true })));
-  assert.match(result, /differs from the earlier ones/);
+  const { result, ...rest } = await run(async (job, board, runs) =>
+    job.waitFor("part", await board.postTo("claims/part", runs, { child: true })),
+  );
+  assert.match(String(result), /differs from the earlier ones/);
   assert.deepEqual(rest, { inputs: [1], runs: 2 });
 });
 
