@@ -78,9 +78,7 @@ func (m *machine) settle(name string, units int) {
 			case x.OnlyTriggersLeft():
 				trigger.Advance(x)
 			case x.ForgottenChild() != "":
-				if key := x.ForgottenChild(); steer.CancelForgotten(x, key) {
-					x.EndForgottenChild(key)
-				}
+				steer.CancelForgotten(x, x.ForgottenChild())
 			default:
 				x.AdvanceFollowUps()
 			}

@@ -24,7 +24,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	},
 	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" || asksQuestion(o) },
 	usesLevel7: func(o *boardpb.Enqueue) bool {
-		return o.GetNamed() || slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
+		return slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
 	},
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)

@@ -31,7 +31,7 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 			"accept its result, or run it and all its children again: {retry-done $key}"
 	case fieldStillLacks:
 		return fmt.Sprintf("%s would not run, because its input is still removed, sent back or invalidated", r.Key),
-			"redo or post what it lacks, or accept the item to run it all the same; {why $key} says more"
+			"accept the item to run it with the inputs that it has now; {why $key} says what it lacks"
 	}
 	return explainQueue(r)
 }

@@ -117,7 +117,6 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 	e.flagField(5, o.AcceptIdentical)
 	e.flagField(6, o.Children)
 	e.textField(7, o.Step)
-	e.flagField(8, o.Named)
 }
 
 func (e *encoder) txn(o *boardpb.Txn) {

@@ -48,3 +48,9 @@ func jobsWriteWithoutLoop(in leveled) bool { return !in.AtLevel(Level7) }
 // handsOnAnyResult tells whether an item starts, with a warning at most, although its inputs are outdated, invalidated or gone. A job
 // then also drops its waits when it is done, and keeps its steps when a wait begins anew.
 func handsOnAnyResult(in leveled) bool { return !in.AtLevel(Level7) }
+
+// ChildrenStayUnlinked tells whether a child knows its parent only by ChildOf, and loses its ancestors when that parent is removed.
+func ChildrenStayUnlinked(in leveled) bool { return !in.AtLevel(Level7) }
+
+// PurgesKeepChildrenOfPurged tells whether a purge keeps an item for the sake of another that the same purge removes later.
+func PurgesKeepChildrenOfPurged(in leveled) bool { return !in.AtLevel(Level7) }

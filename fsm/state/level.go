@@ -244,7 +244,6 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"CancelItems":      4,
 	"Command":          220,
 	"EditItems":        10,
-	"Enqueue":          8,
 	"FollowUp":         15,
 	"InputGaps":        7,
 	"Item":             14,

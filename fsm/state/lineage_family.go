@@ -241,6 +241,3 @@ func (x *Txn) CancelCursor(key string) string {
 func (x *Txn) PutCancelCursor(key, cursor string) {
 	x.keepFollowUp(&boardpb.FollowUp{Kind: boardpb.FollowUp_KIND_CANCEL, Key: key, From: cursor}, cursor != "")
 }
-
-// ChildrenStayUnlinked tells whether a child knows its parent only by ChildOf, and loses its ancestors when that parent is removed.
-func ChildrenStayUnlinked(in leveled) bool { return !in.AtLevel(Level7) }

@@ -175,7 +175,13 @@ func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint
 // lostSincePosted tells whether an input was removed from a follower's run after the follower was posted. Of earlier removals the
 // board cannot tell whether they belong to that run, so those only make the result incomplete.
 func (x *Txn) lostSincePosted(follower *boardpb.Lease, entry string) bool {
-	return slices.ContainsFunc(x.runsOfFollower(follower, entry), func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
+	// A follower may be retried for each night's new items, and so leave its first run behind. It does not if old items were redone.
+	runs := x.runsOfFollower(follower, entry)
+	isNewNight := func(run *boardpb.PatternRun) bool {
+		return run.Begun && !run.Redoes && run.FromPos <= follower.Lineage.GetAfterPos()
+	}
+	runs = runs[lastRun(&boardpb.PatternRuns{Runs: runs}, isNewNight):]
+	return slices.ContainsFunc(runs, func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
 }
 
 // eachRunsOf calls each for the patterns with a record that cover an item, in their order.
@@ -196,8 +202,12 @@ func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 // beginRuns is called when an item is completed. For each pattern that covers the item, it marks the newest run as begun.
 func (x *Txn) beginRuns(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
-		if last := len(x.runs(entry).Runs) - 1; !x.runs(entry).Runs[last].Begun {
-			x.editRuns(entry).Runs[last].Begun = true
+		last := len(x.runs(entry).Runs) - 1
+		run := x.runs(entry).Runs[last]
+		redoes := run.Redoes || l.PostedPos < run.FromPos && !handsOnAnyResult(x)
+		if !run.Begun || redoes != run.Redoes {
+			run = x.editRuns(entry).Runs[last]
+			run.Begun, run.Redoes = true, redoes
 		}
 	})
 }

@@ -40,6 +40,3 @@ func (x *Txn) Keepers(l *boardpb.Lease, each func(keeper *boardpb.Lease) bool) {
 		})
 	}
 }
-
-// PurgesKeepChildrenOfPurged tells whether a purge keeps an item for the sake of another that the same purge removes later.
-func PurgesKeepChildrenOfPurged(in leveled) bool { return !in.AtLevel(Level7) }

@@ -252,8 +252,3 @@ func (x *Txn) ForgottenChild() string {
 	}
 	return ""
 }
-
-// EndForgottenChild ends that follow-up.
-func (x *Txn) EndForgottenChild(key string) {
-	x.endFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: key})
-}

@@ -14,9 +14,9 @@ const forgottenReason = "its parent went back to an earlier step"
 // CancelForgotten advances the follow-up that cancels a child which its job has forgotten, with all its unfinished descendants. It
 // does as much as fits into one commit, in the board's own name. It stores in the follow-up how far it has got, and ends it when
 // it has finished. The Txn must be new, and have no command.
-func CancelForgotten(x *state.Txn, key string) (finished bool) {
+func CancelForgotten(x *state.Txn, key string) {
 	if x.AdvanceHandUp() {
-		return false
+		return
 	}
 	stopped := ""
 	if root := x.Lease(key); root.GetPosted() {
@@ -26,7 +26,6 @@ func CancelForgotten(x *state.Txn, key string) (finished bool) {
 		stopped = w.run(&forgottenTree{x: x})
 	}
 	x.PutCancelCursor(key, stopped)
-	return stopped == ""
 }
 
 // forgottenTree cancels every item that a walk meets.
