@@ -17,7 +17,7 @@ func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Resu
 		return nil, err
 	}
 	defer leave()
-	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
+	return w.enqueueInTurn(ctx, op)
 }
 
 // Queue counts the items of a pattern by status. It also tells how many of them are stuck, and which

@@ -208,7 +208,8 @@ func TestTheBoardCancelsAForgottenChildWithItsDescendants(t *testing.T) {
 	s, commits := machineOf(r.fsm).state, 0
 	for finished := false; !finished; commits++ {
 		x := s.BeginTxn("default", nil)
-		finished = steer.CancelForgotten(x, "claims/c1")
+		steer.CancelForgotten(x, "claims/c1")
+		finished = x.CancelCursor("claims/c1") == ""
 		commitServed(x)
 	}
 	r.must("enqueue claims/later 1")

@@ -294,7 +294,9 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 		return
 	}
 	m.takeIn(items)
-	hasPending := slices.ContainsFunc(slices.Collect(maps.Keys(m.items)), func(key string) bool { return items[key].Pending() || lineage.IsOutdated(items[key]) })
+	hasPending := slices.ContainsFunc(slices.Collect(maps.Keys(m.items)), func(key string) bool {
+		return items[key].Pending() || lineage.IsOutdated(items[key]) || b.Awaited(m.op.Key, m.op.Name, key).GetExpected()
+	})
 	hasTimer := l.FreeTMs > 0
 	isLost := !m.op.Sleep && !hasPending || m.op.TimeoutMs != nil && !hasTimer
 	if isLost && !b.Unsettled() {

@@ -108,7 +108,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	}
 	// The item's job is suspended until other items end. A wait with a timeout (FreeTMs) ends by itself, and so cannot be
 	// stuck.
-	if l.Wait != "" && l.FreeTMs == 0 {
+	if l.Wait != "" && l.FreeTMs == 0 && !f.hasWayOut(l) {
 		f.board.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
 			if item := f.board.Lease(a.Item); a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && (item.Pending() || lineage.IsOutdated(item)) {
 				rest = append(rest, obstruction{name: a.Item})

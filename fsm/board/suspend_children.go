@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
@@ -62,6 +64,8 @@ func repeatChild(x *state.Txn, mark *boardpb.Awaited, generation uint64, step st
 			return r
 		}
 	}
+	mark = proto.CloneOf(mark)
+	mark.ReachedMs = runTimeMs(x, x.Lease(mark.Key))
 	x.RepeatChild(mark, generation, step)
 	return nil
 }
@@ -254,13 +258,21 @@ func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Fence.Key, Field: fieldNotAnItem}
 	}
 	var followers []*boardpb.Item // the new children that come after others
+	var newChildren []string
 	for _, item := range o.Items {
-		if len(item.After) > 0 && x.Awaited(o.Fence.Key, "", item.Key) == nil {
+		isNew := x.Awaited(o.Fence.Key, "", item.Key) == nil
+		if isNew {
+			newChildren = append(newChildren, item.Key)
+		}
+		if isNew && len(item.After) > 0 {
 			followers = append(followers, item)
 		}
 		if r := markChild(x, o, item); r != nil {
 			return r
 		}
+	}
+	if r := refuseDifferingRun(x, x.Lease(o.Fence.Key), newChildren); r != nil {
+		return r
 	}
 	return refuseMixedPatterns(x, o, followers)
 }
@@ -306,6 +318,7 @@ func markChild(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Re
 	if !state.ChildrenStayUnlinked(x) {
 		x.LinkChild(x.Lease(o.Fence.Key), x.Lease(item.Key))
 	}
-	x.MarkChild(x.Lease(o.Fence.Key), &boardpb.Awaited{Item: item.Key, Assignee: item.Assignee, InputSum: sumOfChild(item), Step: o.Step})
+	job := x.Lease(o.Fence.Key)
+	x.MarkChild(job, &boardpb.Awaited{Item: item.Key, Assignee: item.Assignee, InputSum: sumOfChild(item), Step: o.Step, ReachedMs: runTimeMs(x, job)})
 	return nil
 }

@@ -6973,8 +6973,7 @@ type Enqueue struct {
 	// and its job may post them again without effect. A job that has started afresh makes its earlier children
 	// run again instead, as it posts them now (feature level 6).
 	Children      bool   `protobuf:"varint,6,opt,name=children,proto3" json:"children,omitempty"`
-	Step          string `protobuf:"bytes,7,opt,name=step,proto3" json:"step,omitempty"`    // with children: as in RepeatChildren
-	Named         bool   `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"` // with children: a child that the job has posted before stands, whatever its value is now (feature level 7)
+	Step          string `protobuf:"bytes,7,opt,name=step,proto3" json:"step,omitempty"` // with children: as in RepeatChildren
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7056,13 +7055,6 @@ func (x *Enqueue) GetStep() string {
 		return x.Step
 	}
 	return ""
-}
-
-func (x *Enqueue) GetNamed() bool {
-	if x != nil {
-		return x.Named
-	}
-	return false
 }
 
 type Item struct {
@@ -13042,6 +13034,7 @@ type PatternRun struct {
 	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`
 	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"`
 	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // the next place in the order of posting when gone last rose (feature level 7)
+	Redoes        bool                   `protobuf:"varint,7,opt,name=redoes,proto3" json:"redoes,omitempty"`                           // an item of an earlier run was done again in it (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13116,6 +13109,13 @@ func (x *PatternRun) GetRemovedPos() uint64 {
 		return x.RemovedPos
 	}
 	return 0
+}
+
+func (x *PatternRun) GetRedoes() bool {
+	if x != nil {
+		return x.Redoes
+	}
+	return false
 }
 
 // Ancestry says what a version rests on where its cites cannot (feature level 5). For a result, that is the results
@@ -18943,7 +18943,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\xba\x02\n" +
+	"\x0e_if_generation\"\xa4\x02\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
@@ -18951,8 +18951,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
 	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\x12\x1a\n" +
 	"\bchildren\x18\x06 \x01(\bR\bchildren\x12\x12\n" +
-	"\x04step\x18\a \x01(\tR\x04step\x12\x14\n" +
-	"\x05named\x18\b \x01(\bR\x05named\"\xcf\x03\n" +
+	"\x04step\x18\a \x01(\tR\x04step\"\xcf\x03\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -19620,7 +19619,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x122\n" +
 	"\x04runs\x18\x02 \x03(\v2\x1e.raftboard.board.v1.PatternRunR\x04runs\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\x04R\x03rev\x12(\n" +
-	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\xb2\x01\n" +
+	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\xca\x01\n" +
 	"\n" +
 	"PatternRun\x12\x19\n" +
 	"\bfrom_pos\x18\x01 \x01(\x04R\afromPos\x12\x1b\n" +
@@ -19629,7 +19628,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04gone\x18\x04 \x01(\x04R\x04gone\x12!\n" +
 	"\fperhaps_gone\x18\x05 \x01(\x04R\vperhapsGone\x12\x1f\n" +
 	"\vremoved_pos\x18\x06 \x01(\x04R\n" +
-	"removedPos\"~\n" +
+	"removedPos\x12\x16\n" +
+	"\x06redoes\x18\a \x01(\bR\x06redoes\"~\n" +
 	"\bAncestry\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\x12\x1a\n" +

@@ -258,6 +258,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"SnapshotRecord":   95,
 	"Spending":         16,
 	"Tally":            19,
+	"WaitFor":          8,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -37,7 +38,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 	w := proto.CloneOf(x.JobWait(l.Key, o.Name))
 	if w == nil {
 		w = &boardpb.JobWait{Key: strings.Clone(l.Key), Name: o.Name, Generation: l.Generation, Rev: x.Head(), WallMs: x.Wall(),
-			BeganPos: x.NextQueuePos(), ItemsSum: itemsSum, Sleep: o.Sleep}
+			BeganPos: x.NextQueuePos(), ItemsSum: itemsSum, Sleep: o.Sleep, Any: o.Any}
 	}
 	if w.UntilTMs == 0 && o.TimeoutMs != nil {
 		w.UntilTMs = max(1, x.T()+*o.TimeoutMs)
@@ -100,7 +101,7 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	timeIsUp := w.UntilTMs > 0 && w.UntilTMs <= x.T()
 	allEnded := w.Pending == 0 && !w.Sleep
 	waitsInCircle := len(w.Circle) > 0
-	hasAnswer := timeIsUp || allEnded || waitsInCircle
+	hasAnswer := timeIsUp || allEnded || leaseinfo.HasFirstResult(w) || waitsInCircle
 	if w.State != waitWaiting || !hasAnswer {
 		x.putJobWait(w)
 		return

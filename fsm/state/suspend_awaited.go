@@ -163,13 +163,16 @@ const (
 func (x *Txn) noteAwaited(w *boardpb.JobWait, key string, room *allowance) recordChange {
 	l := x.Lease(key)
 	old := x.Awaited(w.Key, w.Name, key)
+	if isStillExpected(w, old, l) {
+		return recordUnchanged
+	}
 	a := x.newAwaited(w, key, x.endingOf(l))
 	// An assignee that is recorded already wins: first that of this wait, then that of the record of the item as the job's
 	// child, which has the wait name "".
 	a.Assignee = cmp.Or(old.GetAssignee(), x.Awaited(w.Key, "", key).GetAssignee(), l.GetFirstAssignee(), l.GetAssignee())
 	switch a.Status {
 	case awaitedDone:
-		a.By = l.Owner
+		a.By, a.DoneRev = l.Owner, doneRevFor(w, l)
 		if a.Assignee != "" && a.By != a.Assignee {
 			a.Status = boardpb.Awaited_STATUS_WRONG_PERSON
 			break

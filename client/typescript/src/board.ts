@@ -10,7 +10,7 @@ import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.
 import { checkHidden } from "./hidden-files.js";
 import { rethrowWithMethod, rethrowWithOptions, rethrowWithVersion, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
-import { asChildIfAsking, childMembers, inheritedLease, nameCall } from "./job-posts.js";
+import { asChildIfAsking, childMembers, inheritedLease, nameCall, sendPost } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
@@ -40,7 +40,7 @@ const LONGEST_WAIT_MS = 3_600_000;
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
 type DeleteOptions = api.CallOptions & { ifVersion?: number; lease?: string };
-type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption & api.AskOption;
+type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption & api.AskOption & api.NameOption;
 type PostAllOptions = Abortable & api.ChildOption & { lease?: string; waitMs?: number };
 type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
@@ -298,7 +298,19 @@ export class Board {
     const lease = child ? await this.#leaseOfParent(options) : given;
     const body = { ...members, ...childMembers(child, lease) };
     refuseLostGetters(key, value);
-    return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
+    return this.#sendPost<api.Posted>({ body, query: { lease }, signal, idempotencyKey }, lease, options.name).catch(rethrowWithOptions);
+  }
+
+  #sendPost<T>(call: Call, lease?: string, name?: string): Promise<T> {
+    return sendPost((request) => this.#send<T>("POST", "items", request), call, lease, name);
+  }
+
+  /** Posts an item that is done at once, for a job that waits for its key with a timeout. The same signal again changes nothing. */
+  async postSignal(key: string, value: unknown, options: Abortable = {}): Promise<api.Posted> {
+    checkText(key, 'postSignal("claims/paid", value)');
+    refuseUnknownOptions("postSignal", options);
+    refuseLostGetters(key, value);
+    return this.#betweenWaits(() => this.#sendPost({ body: { key, value, signal: true }, signal: options.signal }));
   }
 
   /** Posts an item under a new key in the queue, and returns that key. A job that runs again gets the same key, and posts nothing. */
@@ -313,11 +325,11 @@ export class Board {
     const { lease: given, child, signal, idempotencyKey, ...rest } = asChildIfAsking(options);
     const lease = await (child ? this.#leaseOfParent(options) : given === "" ? undefined : (given ?? this.#leaseOfJob(signal)));
     const item = { ...itemJson({ ...rest, value }), to: queue };
-    const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(lease, item));
+    const call = lease && options.name === undefined ? (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(lease, item)) : undefined;
     refuseLostGetters(queue, value);
     try {
       const body = { ...item, ...more, call, ...childMembers(child, lease) };
-      return await this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
+      return await this.#sendPost({ body, query: { lease }, signal, idempotencyKey }, lease, options.name);
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
       if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
@@ -387,7 +399,7 @@ export class Board {
     for (const item of list) refuseUnknownOptions("an item of postAll", item);
     const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, lease) }));
     for (const { key, value } of list) refuseLostGetters(key, value);
-    return postList((body) => this.#send("POST", "items", { body, query: { lease }, signal }), list, bodies, waitMs, signal);
+    return postList((body) => this.#sendPost({ body, query: { lease }, signal }), list, bodies, waitMs, signal);
   }
 
   /**

@@ -2,7 +2,7 @@
 
 const PROVENANCE = ["summary", "source", "cites"];
 const WRITE = [...PROVENANCE, "lease", "signal", "idempotencyKey"];
-const ITEM = ["priority", "delayMs", "needs", "after", "assignee", "attachments"];
+const ITEM = ["priority", "delayMs", "needs", "after", "acceptGaps", "assignee", "attachments"];
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
 
@@ -27,15 +27,16 @@ const OPTIONS = {
   mutate: ["default", ...PROVENANCE, "lease", "signal"],
   lock: ["waitMs", "ttlMs", "signal"],
   search: ["pattern", "limit", "offset", "signal"],
-  post: ["acceptIdentical", "child", "ask", ...ITEM, ...WRITE],
-  postTo: ["child", "ask", ...ITEM, ...WRITE],
+  post: ["acceptIdentical", "child", "ask", "name", ...ITEM, ...WRITE],
+  postTo: ["child", "ask", "name", ...ITEM, ...WRITE],
+  postSignal: ["signal"],
   postAndWait: ["timeoutMs", "child", "ask", ...ITEM, ...WRITE],
   result: ["timeoutMs", "signal"],
   postAll: ["child", "waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
   results: ["waitMs", "partial", "signal"],
   work: ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"],
-  waitFor: ["timeoutMs", "partial"],
+  waitFor: ["timeoutMs", "partial", "any"],
   answer: ["signal", "idempotencyKey"],
   addTrigger: ["post", "cron", "tz", "everyMs", "value", "paused", "on", "event", "existing", "maxDepth", "stalledForMs", "signal"],
   triggers: ["signal"],

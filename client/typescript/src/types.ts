@@ -165,6 +165,11 @@ export interface Hits extends Pick<http.Answers["find"], "total" | "left_out" | 
   unmatched?: string[];
 }
 
+export interface NameOption {
+  /** Names a child, like a step. Its first value and key then stand, whatever later runs pass. A run may use each name once. */
+  name?: string;
+}
+
 export interface ItemOptions extends Provenance {
   /** From 0, which is claimed first, to 9. */
   priority?: number;
@@ -173,6 +178,8 @@ export interface ItemOptions extends Provenance {
   needs?: readonly string[];
   /** Keys and patterns of the items that must have ended first, in any way. */
   after?: readonly string[];
+  /** The item runs even if inputs were removed or invalidated, instead of being parked. Its result is marked incomplete. */
+  acceptGaps?: boolean;
   assignee?: string;
   /** What `board.upload` has returned. */
   attachments?: readonly Attachment[];
@@ -309,17 +316,19 @@ export interface AskOption {
 export type WaitKeys = string | Posted | { key: string } | Promise<WaitKeys> | Iterable<WaitKeys>;
 
 export interface WaitOptions {
-  /** Counts from the first attempt that has made the call. The default is no limit. */
+  /** Counts from the first attempt that has made the call. The default is no limit. With one, a key that is no item yet is awaited too. */
   timeoutMs?: number;
   /** Returns the results that there are, instead of throwing WaitFailed. */
   partial?: boolean;
+  /** Ends the wait at the first result, and returns only that. It then fails only if no item has a result. */
+  any?: boolean;
 }
 
 type WaitRowMember = "key" | "status" | "input" | "input_ref" | "by" | "for" | "reason" | "child" | "question";
 
 /** What a wait knows of one item. */
 export interface WaitRow<T = unknown> extends Pick<http.AwaitedItem, WaitRowMember | "result" | "result_ref" | "attachments"> {
-  status: "done" | "parked" | "cancelled" | "timed_out" | "missing" | "removed" | "wrong_person";
+  status: "done" | "parked" | "cancelled" | "timed_out" | "missing" | "removed" | "invalidated" | "wrong_person";
   /** `board.answer` takes this in place of the key, and is then refused if the question has changed. */
   input_ref?: string;
   result?: T;

@@ -10,7 +10,9 @@ const WhyKeeps = "keeps"
 
 // LacksResults tells whether a wait that is over has failed: some of its items failed or did not end in time, or they would have waited
 // for each other in a circle.
-func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
+func LacksResults(w *boardpb.JobWait) bool {
+	return w.Pending+w.Failed > 0 && !HasFirstResult(w) || len(w.Circle) > 0
+}
 
 // KeepsAnswer tells whether a wait keeps its answer if only its job is retried, and not the items that it waited for.
 func KeepsAnswer(w *boardpb.JobWait) bool {

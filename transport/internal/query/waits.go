@@ -64,6 +64,13 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 		readerIsJob := q.Generation > 0
 		p.out.Waits = append(p.out.Waits, presentJobWait(b, w, readerIsJob))
 		waitIsOver := w.State == boardpb.JobWait_STATE_OVER
+		// The answer to a wait for any item is that one item.
+		if first := b.FirstResult(w); first != nil {
+			if first.Item > q.After {
+				p.addItem(first, waitIsOver)
+			}
+			return nil
+		}
 		b.AwaitedItems(q.Key, q.Name, q.After, func(a *boardpb.Awaited) bool { return p.addItem(a, waitIsOver) })
 	case wirepb.WaitsQuery_LIST_CHILDREN:
 		// The children are stored like a wait with the name "".
@@ -188,6 +195,8 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	// there.
 	case asRecorded, a.Status >= boardpb.Awaited_STATUS_MISSING:
 		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)
+	case a.Expected:
+		row.Status = "expected"
 	case !l.GetPosted():
 		row.Status = "missing"
 	case l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:

@@ -22,7 +22,8 @@ class Item:
     """A piece of work. Priority 0 is claimed first and 9 last. `needs` names items that must be done before.
 
     `after` has the keys and patterns of items that must have ended first, in any way. If the item has an `assignee`,
-    nobody else can claim it.
+    nobody else can claim it. With `accept_gaps`, it runs even if inputs were removed or invalidated, instead of being
+    parked, and its result is marked incomplete.
     `attach` has paths of files and directories, or what `upload` has returned. `upload` explains `hidden`.
     """
 
@@ -36,6 +37,7 @@ class Item:
     assignee: str | None = None
     attach: Attach = ()
     hidden: Hidden = None
+    accept_gaps: bool = False
 
     def __post_init__(self) -> None:
         _check_list("needs", self.needs)
@@ -73,6 +75,7 @@ def item_json(item: Item) -> Object:
         delay_ms=millis(item.delay),
         needs=key_list("needs", item.needs) or None,
         after=key_list("after", item.after) or None,
+        accept_gaps=bool(item.accept_gaps) or None,
         **{"for": item.assignee or None},
     )
 

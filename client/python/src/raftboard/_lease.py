@@ -287,7 +287,13 @@ class AsyncLease(ItemGrant, AsyncGrant):
     @noting_wait
     @explaining_arguments
     async def wait_for(
-        self, name: str, keys: Keys, timeout: float | timedelta | None = None, partial: bool = False
+        self,
+        name: str,
+        keys: Keys,
+        timeout: float | timedelta | None = None,
+        partial: bool = False,
+        *,
+        any: bool = False,
     ) -> WaitResults:
         """Wait until other items have ended, without holding a slot, and return their results as a dict by key.
 
@@ -298,9 +304,12 @@ class AsyncLease(ItemGrant, AsyncGrant):
         If an item is parked, cancelled or missing, or `timeout` seconds have passed since the first call, it raises
         WaitFailed. With `partial` it returns the results that there are, with the other items in `.failed`.
 
+        With a timeout, it also awaits a key that is no item yet, such as that of a signal. With `any`, it ends at the
+        first result and returns only that, and it fails only if no item has one.
+
         Give each wait its own name. A wait inside a step, in a batch, or after writing output files parks the item.
         """
-        return await run_wait(self._held, self._run, name, keys, timeout, partial)
+        return await run_wait(self._held, self._run, name, keys, timeout, partial, any)
 
     @noting_wait
     @explaining_arguments

@@ -1,12 +1,22 @@
 """Posts items whose keys the board chooses."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from ._backlog import Item, asking, item_json
 from ._disk import Attach, Hidden
 from ._errors import LeaseLost, UnknownOutcome
-from ._job_posts import between_waits, child_members, lease_of_job, lease_of_parent, name_call, was_ended_by_job
+from ._job_posts import (
+    between_waits,
+    child_members,
+    lease_of_job,
+    lease_of_parent,
+    name_call,
+    send_in_turn,
+    taking_name,
+    was_ended_by_job,
+)
 from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
@@ -33,6 +43,8 @@ class PostCalls(WaitCalls):
         idempotency_key: str | None = None,
         child: bool = False,
         ask: str | None = None,
+        name: str | None = None,
+        accept_gaps: bool = False,
     ) -> str:
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
@@ -40,13 +52,15 @@ class PostCalls(WaitCalls):
         nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
+        item = replace(item, accept_gaps=accept_gaps)
         handle = handle_of(lease)
         child = child or ask is not None
         async with between_waits(self._session, self._run, handle):
             handle = lease_of_parent(self._session, handle) if child else handle
-            posted = await self._post_unnamed(
-                item, attach, hidden, progress, handle, idempotency_key, child=child, ask=ask
-            )
+            with taking_name(self._session, handle, name):
+                posted = await self._post_unnamed(
+                    item, attach, hidden, progress, handle, idempotency_key, child=child, ask=ask, name=name
+                )
         return posted.key
 
     async def post_and_wait(
@@ -65,6 +79,7 @@ class PostCalls(WaitCalls):
         progress: Progress | None = None,
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
+        accept_gaps: bool = False,
     ) -> Any:
         """Post an item as `post_to` does, and return the value of its result as `result` does.
 
@@ -73,6 +88,7 @@ class PostCalls(WaitCalls):
         """
         deadline = deadline_after(timeout)
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
+        item = replace(item, accept_gaps=accept_gaps)
         handle = handle_of(lease)
         async with between_waits(self._session, self._run, handle):
             posted = await self._post_unnamed(
@@ -91,6 +107,7 @@ class PostCalls(WaitCalls):
         needs_result: bool = False,
         child: bool = False,
         ask: str | None = None,
+        name: str | None = None,
     ) -> Result:
         """Post an item. A `lease` of None stands for that of the caller's job, if any, and "" for no lease."""
         session = self._session
@@ -105,13 +122,13 @@ class PostCalls(WaitCalls):
             handle, call = session.unanswered_posts.get(idempotency_key, (lease, None))
         else:
             handle = lease_of_job(session) if lease is None else lease
-            call = name_call(session, handle, body) if handle else None
-        body |= given(call=call, repost_removed=needs_result or None)
+            call = name_call(session, handle, body) if handle and name is None else None
+        body |= given(name=name, call=call, repost_removed=needs_result or None)
         if child:
             body |= child_members(session, handle)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
-            return checked(await self._send(request))
+            return checked(await send_in_turn(self._send, request))
         except LeaseLost:
             if lease is not None or idempotency_key or not was_ended_by_job(handle):
                 raise
