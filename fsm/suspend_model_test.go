@@ -47,7 +47,7 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 	}
 	for _, what := range []string{"suspended", "over", "circle", "fenced", "replaced result", "reopened", "STATUS_DONE", "STATUS_PARKED",
 		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS",
-		"scheduled", "file", "redone", "forgot", "superseded_child", boardpb.FieldMemoryBudget} {
+		"scheduled", "file", "redone", "KIND_REWIND", "superseded_child", boardpb.FieldMemoryBudget} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}

@@ -97,10 +97,8 @@ func (w *waitWalk) followRewind(before *state.Board, key string, job *modelJob) 
 	had := len(job.waits) + len(job.children)
 	maps.DeleteFunc(job.waits, func(name string, _ *modelWait) bool { return b.JobWait(key, name) == nil })
 	job.children = slices.DeleteFunc(job.children, func(child string) bool { return b.Awaited(key, "", child) == nil })
-	if len(job.waits)+len(job.children) < had {
-		if w.seen["forgot"]++; !job.mayGoBack {
-			w.t.Fatalf("%s has forgotten a wait or a child", key)
-		}
+	if len(job.waits)+len(job.children) < had && !job.mayGoBack {
+		w.t.Fatalf("%s has forgotten a wait or a child", key)
 	}
 	job.mayGoBack = job.mayGoBack && b.Unsettled()
 }

@@ -351,13 +351,11 @@ func TestAnAnswerToOneDraftDoesNotPassForAnother(t *testing.T) {
 	r.postChild("claims/c1", "")
 	r.wantWait(allParts, "suspended")
 	r.finishItem("claims/c1")
-	r.must("claim claims/p")
-	r.postChild("claims/c2", "")
-	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
-	r.must(`op release {%s}`, r.leaseOfParent())
-	r.must("claim claims/p")
-	r.postChild("claims/c2", "")
-	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+	for range 2 {
+		r.must("claim claims/p")
+		r.wantField(r.postChild("claims/c2", ""), leaseinfo.FieldDifferingRun)
+		r.must(`op release {%s}`, r.leaseOfParent())
+	}
 }
 
 // pastItsChild is a board on which claims/p has got the result of claims/c1.

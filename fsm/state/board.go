@@ -92,7 +92,7 @@ type board struct {
 	after         afterIndex
 	lineage       lineageIndex
 	suspend       suspendIndex
-	family        stringMap // the children of jobs (see lineage_family.go)
+	family        *stringMap // the children of jobs (see lineage_family.go)
 	neededBy      links
 	onceNeededBy  links // the same for dependents that are done or cancelled
 	doneFollowers links // from the entries of after to the done items that have them

@@ -51,6 +51,14 @@ func familyEntries(l *boardpb.Lease) [3]string {
 	return [...]string{entryByParent(parentLinkOf(l), l.PostedPos), entryByPos(l.PostedPos), entryBySum(leaseinfo.ParentSum(l.Key))}
 }
 
+// families returns that index. It is made at its first use, because most boards have no children.
+func (b *board) families() *stringMap {
+	if b.family == nil {
+		b.family = new(stringMap)
+	}
+	return b.family
+}
+
 // followFamily updates the index after a committed change of an item. Either state may be nil.
 func (b *board) followFamily(key string, old, l *boardpb.Lease) {
 	was, is := old.GetChildOf() != 0, l.GetChildOf() != 0
@@ -59,19 +67,19 @@ func (b *board) followFamily(key string, old, l *boardpb.Lease) {
 	}
 	if was {
 		for _, entry := range familyEntries(old) {
-			b.family.Delete(entry)
+			b.families().Delete(entry)
 		}
 	}
 	if is {
 		for _, entry := range familyEntries(l) {
-			b.family.Set(entry, key)
+			b.families().Set(entry, key)
 		}
 	}
 }
 
 // indexedChild returns the item of an entry of the index, or nil.
 func (x *Txn) indexedChild(entry string) *boardpb.Lease {
-	if key, found := x.b.family.Get(entry); found {
+	if key, found := x.b.families().Get(entry); found {
 		return x.Lease(key)
 	}
 	return nil
@@ -96,7 +104,7 @@ func (x *Txn) ParentBelowTop(l *boardpb.Lease) *boardpb.Lease {
 func (x *Txn) DescendsFrom(l, ancestor *boardpb.Lease) bool {
 	top := linkTo(ancestor)
 	// Only a forged file has links in a circle. The count ends the climb even then.
-	for left := x.b.family.Len(); l != nil && left >= 0; left-- {
+	for left := x.b.families().Len(); l != nil && left >= 0; left-- {
 		x.s.budget.Spend(budget.Read)
 		if l.Key == ancestor.Key || parentLinkOf(l).leadsTo(top) {
 			return true
@@ -109,7 +117,7 @@ func (x *Txn) DescendsFrom(l, ancestor *boardpb.Lease) bool {
 // eachLinked visits the keys of the items that linked to a parent before this Txn, from an entry of the index on.
 func (x *Txn) eachLinked(parent parentLink, from string, each func(key string) bool) {
 	prefix := childrenEntries(parent.sum)
-	x.b.family.Ascend(max(entryByParent(parent, 0), from), func(entry, key string) bool {
+	x.b.families().Ascend(max(entryByParent(parent, 0), from), func(entry, key string) bool {
 		return strings.HasPrefix(entry, prefix) && each(key)
 	})
 }

@@ -132,5 +132,5 @@ func isSoundLineage(v *boardpb.Lineage) bool {
 	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.HeldUpBy)
 	hasSoundGaps := isPatternOrEmpty(v.Gaps.GetOutdatedBy()) && isPatternOrEmpty(v.Gaps.GetDoubtfulSource())
 	hasSoundNames := hasSoundCause && hasSoundPatterns && hasSoundGaps
-	return textsFit && hasSoundNames
+	return textsFit && hasSoundNames && v.Withdrawn <= resultWithdrawn
 }

@@ -20,7 +20,7 @@ func (b *board) recount() {
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
 	b.sentBack = links{}
-	b.lineage, b.family = lineageIndex{}, stringMap{}
+	b.lineage, b.family = lineageIndex{}, nil
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()

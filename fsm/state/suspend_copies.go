@@ -144,6 +144,7 @@ func isWellFormed(w *boardpb.JobWait) bool {
 	areDistinct := len(slices.Compact(slices.Sorted(slices.Values(w.Patterns)))) == len(w.Patterns)
 	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
 	namesFit := max(len(w.Name), len(w.DoubtfulWait)) <= boardpb.MaxStepNameBytes && max(len(w.NewestWork), len(w.KeptWork)) <= maxWorkNameBytes
+	namesFit = namesFit && len(w.OutdatedBy) <= MaxKeyBytes && len(w.Forgotten) <= maxForgottenNames
 	hasIdentity := namesFit && !strings.Contains(w.Name, "\x00") && w.Generation > 0
 	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
 	return hasPatterns && hasIdentity && hasTimes
